@@ -256,6 +256,7 @@ def a_restored_controller_has_forgotten_that_tiering_is_on_again():
         follow(nodes, await_finding(nodes, "TierForgotten", "t, which is no longer tiered"))
         has_records(p, range(9))
         leader = p.leader()
+        wait_for(lambda: leader.says("If you have deleted records since then, delete them again"), "the warning", 60)
         nodes.in_sync(leader, "t", 2)
         with stopped(nodes, leader):
             has_records(p, range(9))

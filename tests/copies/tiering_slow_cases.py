@@ -100,6 +100,7 @@ def a_store_that_is_away():
         equal(configure(node, "t", retention_bytes=5 * BATCH_BYTES), 0, "a retention")
         wait_for(lambda: p.local_bases(node) == [4, 6, 8], "expired segments to go")
         equal(p.start(), 4, "the start")
+        check(node.says("some of them never reached the store"), "the log does not say so")
 
         mock.meddle = None
         p.wait_until(localStartOffset=8, remoteSegments=2, problem=None)
@@ -552,11 +553,11 @@ def a_recovery_without_the_first_snapshot_shows_no_aborted_record():
 
         patch(last.replace(".indexes", ".log"), 70, b"rot")
         lose_snapshot()
-        wait_for(lambda: node.says_since_start("or you set unclean.leader.election.enable"), "the advice", 60)
+        wait_for(lambda: node.says_since_start("=true for the topic, which may expose aborted records"), "the advice", 60)
         check(not node.leads("t", [0]), "a log without its producers is served")
         equal(configure(node, "t", unclean_leader_election_enable="true"), 0, "taking the risk")
         log.wait_until_led()
-        check(node.says_since_start("are forgotten"), "the loss is not logged")
+        check(node.says_since_start("are forgotten, so consumers may get aborted records"), "the loss is not logged")
 
 
 @case(needs=(), seconds=300)

@@ -143,7 +143,11 @@ static int apply_retention(struct tiering *t, struct tier *tier, struct tier_vie
     struct tier_view now;
     if (tier_look(tier, &now) && now.leads && now.leader_epoch == view->leader_epoch) {
         tier_limit_retention(t, tier, &now);
-        move_start(tier, &now, retained_from(t, tier, &now), "older records have expired");
+        int64_t start = retained_from(t, tier, &now);
+        bool are_copied = start <= tier_copied_to(t, &now.log);
+        move_start(tier, &now, start,
+                   are_copied ? "older records have expired"
+                              : "older records have expired, and some of them never reached the store");
     }
     vec_free(&now.log);
     return 0;

@@ -132,7 +132,9 @@ int tier_rebuild_snapshot(struct tiering *t, struct tier *tier, struct strbuf *p
 
     bool is_lost = err == OE_CORRUPT || err == OE_NOTFOUND || err == OE_SHORT;
     if (is_lost && takes_risks) {
-        LOG_ERROR("tiering", "%s: transactions that were open at offset %lld are forgotten: %s",
+        LOG_ERROR("tiering",
+                  "%s: transactions that were open at offset %lld are forgotten, so consumers may get "
+                  "aborted records: %s",
                   log_name(p->log), (long long)r.log.local_start, strbuf_str(problem));
         strbuf_reset(problem);
         producers_clear(&r.producers, r.log.local_start);
@@ -140,7 +142,9 @@ int tier_rebuild_snapshot(struct tiering *t, struct tier *tier, struct strbuf *p
     } else if (problem->len) {
         strbuf_addf(problem,
                     "; the log is not served until its producer snapshot is restored from the store%s",
-                    is_lost ? ", or you set unclean.leader.election.enable=true for the topic" : "");
+                    is_lost ? ", or you set unclean.leader.election.enable=true for the topic, which may "
+                              "expose aborted records"
+                            : "");
     }
 
     if (!err) err = give_to_log(&r, p->log);

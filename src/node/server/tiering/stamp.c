@@ -393,10 +393,11 @@ static int restore_start(struct tiering *t, struct tier *tier, const struct tier
     log_unlock(log);
     if (err || !moves) return err;
 
-    LOG_WARN("tiering",
-             "%s: the log starts at offset %lld again, with the records that it had in the store when "
-             "the metadata forgot that it is tiered",
-             log_name(log), (long long)start);
+    LOG_WARN(
+        "tiering",
+        "%s: the log starts at offset %lld again, with the records that it had in the store when "
+        "the metadata forgot that it is tiered. If you have deleted records since then, delete them again",
+        log_name(log), (long long)start);
     return 0;
 }
 
