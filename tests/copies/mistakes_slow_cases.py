@@ -255,7 +255,9 @@ def a_store_in_a_log_directory_and_a_renamed_validated_topic_are_warned_of():
         create(site, "plain", "one")
         command(site, "topic", "create", "checked", "--config", "ottla.value.validation=id")
         store = f"{site.data}/backups/nightly"
-        check("inside the log directory" in command(site, "backup", "create", "--to", store).stderr, "the store's place goes unnoticed")
+        first, second = (command(site, "backup", "create", "--to", store) for _ in range(2))
+        check("inside the log directory" in first.stderr, "the store's place goes unnoticed")
+        equal(["does not encrypt" in got.stdout for got in (first, second)], [True, False], "which runs say that backups are not encrypted")
 
         said = command(site, "backup", "restore", "--from", store, "--prefix", "old.", "--without", "schemas").stderr
         check("has created the new ones: 'old.checked'\n" in said, said)
@@ -271,6 +273,17 @@ def resuming_a_standby_names_the_missing_step():
 
         command(standby, "link", "failover", "dr", "--yes")
         equal(command(standby, "cluster", "resume").stderr, "", "the warnings after the failover")
+
+
+@case(seconds=120, needs=())
+def records_that_expire_between_two_runs_are_named():
+    with cluster() as source, folder_backup() as backup:
+        fill(source)
+        backup.create(source)
+        source.produce("orders", b"four", b"five", b"six")
+        source.delete_records("orders", 5)
+        backup.create(source)
+        backup.said("topic 'orders', partition 0: offsets 3 to 4 were deleted before a backup saved them")
 
 
 if __name__ == "__main__":

@@ -254,6 +254,10 @@ def restored_records_keep_their_schemas():
         backup.said("no schemas are restored, because '_schemas' gets another name")
         backup.restore(source, "--prefix", "c.", "--without", "schemas")
         equal(backup.warnings, "", "the warnings")
+        with cluster() as other:
+            other.create("_schemas", cleanup_policy="compact")
+            backup.restore(other, "--without", "schemas", "--dry-run")
+            backup.said("the schema ids in the restored records may name other schemas here")
 
 
 def rewrite_configs(backup, topic, configs):

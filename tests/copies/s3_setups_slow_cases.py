@@ -8,7 +8,7 @@ import pathlib
 import tempfile
 import time
 
-from lib import s3
+from lib import clouds, s3
 from lib.aws import Bucket, Role, Sts, demands_encryption, sts_error
 from lib.backups import Backup, cluster
 from lib.case import case, case_folder, check, equal, main, wait_for
@@ -582,6 +582,52 @@ def a_server_without_conditional_writes_replaces_nothing():
             store.put("new", b"second", "exists")
             store.put("new", b"first")
             equal(bucket.objects, {"p/old": b"first", "p/new": b"first"}, "the bucket")
+
+
+@case(needs=(), seconds=120)
+def a_server_without_conditional_writes_is_named():
+    for conditions in ("obeyed", "ignored", "refused"):
+        with Bucket(conditions=conditions) as bucket:
+            backup = backs_up(environment(bucket))
+            equal("does not support If-None-Match" in backup.warnings, conditions != "obeyed", f"the warning if it is {conditions}")
+
+    with Bucket(conditions="ignored") as bucket, tiered_log(environment(bucket)) as (broker, _):
+        wait_for_log(broker, "does not support If-None-Match")
+
+
+def s3_rule(*parts, prefix="", status="Enabled"):
+    return s3.element("Rule", s3.element("Filter", Prefix=prefix), *parts, Status=status)
+
+
+@case(needs=(), seconds=120)
+def lifecycle_rules_that_take_current_objects_are_named():
+    element, warning = s3.element, "a lifecycle rule of the bucket deletes or archives current objects"
+    expires, delete = element("Expiration", Days=30), {"type": "Delete"}
+    harmless_at_s3 = [s3_rule(expires, prefix="backup2/"), s3_rule(expires, status="Disabled"),
+                      element("Rule", element("Filter", element("Tag", Key="a", Value="b")), expires, Status="Enabled"),
+                      s3_rule(element("Expiration", ExpiredObjectDeleteMarker="true"), element("NoncurrentVersionExpiration", NoncurrentDays=1)),
+                      s3_rule(element("Transition", Days=1, StorageClass="GLACIER_IR")),
+                      s3_rule(element("NoncurrentVersionTransition", NoncurrentDays=1, StorageClass="GLACIER"))]  # fmt: skip
+    harmful_at_s3 = [s3_rule(expires), s3_rule(expires, prefix="backup/points/"),
+                     s3_rule(*(element("Transition", Days=1, StorageClass=to) for to in ("STANDARD_IA", "DEEP_ARCHIVE")), prefix="b")]  # fmt: skip
+    harmless_at_google = [{"action": {"type": "SetStorageClass", "storageClass": "ARCHIVE"}, "condition": {"age": 1}},
+                          *({"action": delete, "condition": only} for only in ({"isLive": False}, {"numNewerVersions": 2},
+                                                                               {"age": 1, "matchesPrefix": ["q"]}))]  # fmt: skip
+    harmful_at_google = [{"action": delete, "condition": {"age": 1, **more}} for more in ({}, {"matchesPrefix": ["q", "p"]})]
+
+    with source_cluster() as source, Bucket() as bucket, clouds.GoogleMock() as google:
+        for mock, backup, harmless, harmful in ((bucket, Backup(URL, environment(bucket)), harmless_at_s3, harmful_at_s3),
+                                                (google, Backup(google.store_url, google.env), harmless_at_google, harmful_at_google)):
+            for rules in ([], *([rule] for rule in harmful)):
+                mock.rules = harmless + rules
+                backup.create(source)
+                equal(warning in backup.warnings, bool(rules), f"the warning with {rules}")
+
+    with Bucket(policy=lambda call: call.action == "lifecycle") as bucket:
+        equal(backs_up(environment(bucket)).warnings, "", "the warnings of a user who may not read the rules")
+        bucket.policy, bucket.rules = lambda _: False, [s3_rule(expires)]
+        with tiered_log(environment(bucket)) as (broker, _):
+            wait_for_log(broker, warning)
 
 
 @case(needs=())

@@ -160,10 +160,10 @@ class AzureMock(CloudMock):
 
 
 class GoogleMock(CloudMock):
-    """Like Google, it ignores If-None-Match. kept_max: how many new bytes of a chunk it keeps."""
+    """Like Google, it ignores If-None-Match. kept_max: how many new bytes of a chunk it keeps. rules: its lifecycle rules; none is applied."""
 
     def __init__(self):
-        self.sessions, self.kept_max = {}, 1 << 30
+        self.sessions, self.kept_max, self.rules = {}, 1 << 30, []
         super().__init__()
         self.store_url, self.env = f"gs://{BUCKET}/p", {"STORAGE_EMULATOR_HOST": self.url.removeprefix("http://")}
 
@@ -176,7 +176,9 @@ class GoogleMock(CloudMock):
     no_object = no_bucket
 
     def read_call(self, request, path, query):
-        bucket, _, name = path.partition("/storage/v1/b/")[2].partition("/o")
+        bucket, names_objects, name = path.partition("/storage/v1/b/")[2].partition("/o")
+        if not names_objects:
+            return bucket, Call("lifecycle", "", query, request.headers, request.body)
         action = {"multipart": "put", "resumable": "begin"}.get(query.get("uploadType"), request.method.lower() if name else "list")
         return bucket, Call("part" if "upload_id" in query else action, unquote(name[1:]), query, request.headers, request.body)
 
@@ -192,6 +194,9 @@ class GoogleMock(CloudMock):
         boundary = call.headers["Content-Type"].partition("boundary=")[2].encode()
         properties, body = (part.partition(b"\r\n\r\n")[2][:-2] for part in call.body.split(b"--" + boundary)[1:3])
         return self.store(call.query, json.loads(properties), body)
+
+    def do_lifecycle(self, _):
+        return json_response(200, {"lifecycle": {"rule": self.rules}} if self.rules else {})
 
     def do_begin(self, call):
         session = "s3cr3t" + os.urandom(200).hex()

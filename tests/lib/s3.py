@@ -90,6 +90,8 @@ def crc_text(body):
 def action_of(method, name, query):
     if "uploadId" in query:
         return {"PUT": "part", "POST": "complete", "DELETE": "abort"}[method]
+    if "lifecycle" in query:
+        return "lifecycle"
     if "uploads" in query:
         return "begin" if name else "uploads"
     return method.lower() if name else "list"
@@ -104,12 +106,13 @@ class S3Mock(HttpMock):
     While `outage` is a fault, all calls get it. The requests with which ottla tests a server are in `probes`, not in `calls`, and take
     nothing from faults_of.
 
-    conditions (If-None-Match) and checksums (CRC-32C): "obeyed", "ignored" or "refused"."""
+    rules: the XML of each lifecycle rule; none is applied. conditions (If-None-Match) and checksums (CRC-32C): "obeyed", "ignored" or "refused"."""
 
     def __init__(self, token=None, conditions="obeyed", checksums="ignored", context=None):
         self.token, self.conditions, self.checksums, self.page_size = token, conditions, checksums, 1000
         self.objects, self.modified, self.uploads, self.calls, self.probes = {}, {}, {}, [], []
         self.faults_of, self.outage, self.lock = collections.defaultdict(list), None, threading.Lock()
+        self.rules = []
         super().__init__(self.serve, context)
         self.settings = {**settings(self.url), **({"aws.session.token": token} if token else {})}
         self.env = {**environment(self.url), "AWS_SESSION_TOKEN": token or ""}
@@ -237,6 +240,11 @@ class S3Mock(HttpMock):
         page = left[: min(self.page_size, int(call.query.get("max-keys", 1000)))]
         more = {"IsTruncated": "true", "NextContinuationToken": base64.b64encode(page[-1].encode()).decode()} if left != page else {}
         return response(200, element("ListBucketResult", *(entries[name] for name in page), Prefix=prefix, **more).encode())
+
+    def do_lifecycle(self, _):
+        if not self.rules:
+            return error(404, "NoSuchLifecycleConfiguration")
+        return response(200, element("LifecycleConfiguration", *self.rules).encode())
 
     def do_begin(self, call):
         upload_id = f"{os.urandom(8).hex()}+/="

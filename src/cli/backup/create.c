@@ -51,6 +51,7 @@ int backup_create_command(struct cli *c) {
         char size[24];
         backup_print_point("Saved", created.time_ms, &created.totals);
         printf(", of which %s are new.\n", format_bytes(size, (double)created.new_bytes));
+        if (created.is_first) puts("ottla does not encrypt backups, so protect this one like the cluster.");
     }
     return 0;
 }

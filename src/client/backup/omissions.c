@@ -3,9 +3,13 @@
 #include "base/java/regex.h"
 #include "client/admin/configs.h"
 #include "client/backup/naming.h"
+#include "client/service_copy/hidden.h"
+#include "client/service_copy/renamed.h"
 #include "client/text/alternatives.h"
 #include "client/text/suggest.h"
+#include "kafka/config/state_keys.h"
 #include "kafka/security/own_names.h"
+#include "kafka/wire/kerr.h"
 
 const char *omissions_offer_topic(struct backup *backup, const char *name, const struct point *point,
                                   const struct metadata_response *cluster) {
@@ -44,6 +48,45 @@ void omissions_warn_of_topic(struct backup *backup, const struct backup_selectio
 
     backup_warn(backup, "the topic '%s' is not saved, because its name begins with __; a link can copy it",
                 topic);
+}
+
+struct hidden_search {
+    const struct backup_selection *selection;
+    const struct point *point;
+};
+
+static bool is_missing(void *context, const char *name) {
+    const struct hidden_search *search = context;
+    return backup_selects(search->selection, name) && !point_find_topic(search->point, name);
+}
+
+void omissions_warn_of_hidden(struct backup *backup, const struct backup_selection *selection,
+                              const struct point *point) {
+    struct admin *admin = &backup->main.admin;
+    struct hidden_selection wanted = {selection->topics_text, is_missing,
+                                      &(struct hidden_search){selection, point}};
+    struct hidden_topics hidden;
+
+    client_set_probing(admin->client, true);
+    int16_t code = hidden_topics_suspect(admin, &wanted, &hidden);
+    if (!code) code = hidden_topics_confirm(admin, &hidden);
+    client_set_probing(admin->client, false);
+
+    if (code == KERR_SECURITY_DISABLED) return;
+    if (code && !hidden_pattern_is_list(selection->topics_text))
+        backup_warn(backup, "cannot check whether an ACL hides topics from this user (%s)%s", kerr_name(code),
+                    code == KERR_CLUSTER_AUTHORIZATION_FAILED ? ": allow it to describe the cluster" : "");
+
+    struct naming topics = {backup, "an ACL hides these topics from this user, so they are not saved if they "
+                                    "exist. Change the ACL, or leave them out with --topics"};
+    for (int32_t i = 0; !code && i < hidden.n; i++)
+        naming_add(&topics, "'%s%s'", hidden.at[i].name, hidden.at[i].is_prefix ? "*" : "");
+    naming_flush(&topics);
+}
+
+void omissions_warn_of_state(struct backup *backup, const struct point_topic *topic) {
+    if (state_config_is_mark(KSTR(STATE_MARK_KEY), kstr_of(point_topic_config(topic, STATE_MARK_KEY) ?: "")))
+        backup_warn(backup, "the topic '%s' " RENAMED_COPIED, topic->name);
 }
 
 void omissions_warn_of_marked(struct backup *backup, const struct backup_selection *selection,

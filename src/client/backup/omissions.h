@@ -16,6 +16,11 @@ const char *omissions_offer_topic(struct backup *backup, const char *name, const
 /* Names the topic if it is an application's, and only the "__" of its name keeps it out of the point. */
 void omissions_warn_of_topic(struct backup *backup, const struct backup_selection *selection,
                              const char *topic);
+/* Asks the cluster for the selected topics that an ACL hides from this user, and names them. */
+void omissions_warn_of_hidden(struct backup *backup, const struct backup_selection *selection,
+                              const struct point *point);
+/* For a topic that is saved or restored: warns if it has the mark of the connectors' renamed topics. */
+void omissions_warn_of_state(struct backup *backup, const struct point_topic *topic);
 /* For a restore: names the selected topics that the point has left out because of their marks. */
 void omissions_warn_of_marked(struct backup *backup, const struct backup_selection *selection,
                               const struct point *point);

@@ -30,6 +30,7 @@ struct backup_created {
     int64_t time_ms;
     struct point_totals totals;
     int64_t new_objects, new_bytes;
+    bool is_first; /* the store had no point */
 };
 
 int backup_create(struct backup *backup, const struct create_options *options,

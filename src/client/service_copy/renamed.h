@@ -21,6 +21,12 @@
     "it holds the state of connectors that this copy does not carry. To copy it, with any passwords in it, " \
     "list its name in --topics"
 
+/* Rule 4: what follows the name of one that is copied all the same. */
+#define RENAMED_COPIED                                                                                       \
+    "holds the state of connectors. Whoever may read its copy sees any passwords in it, and the offsets in " \
+    "it "                                                                                                    \
+    "may be ahead of the copied records: check them before you resume the connectors"
+
 /* Rule 4: is the name one of the alternatives of this expression, which may be NULL? Pure. */
 bool renamed_is_listed(const char *pattern, struct kstr name);
 

@@ -12,7 +12,8 @@ struct object_store {
     struct object_retry *retry; /* NULL: retry_ms decides */
     int retry_ms;
     atomic_bool is_cancelled;
-    atomic_bool keeps_versions; /* a delete has only hidden its object */
+    atomic_bool keeps_versions;   /* a delete has only hidden its object */
+    atomic_bool lacks_conditions; /* the server has shown that a put can replace an object */
 
     /* For object_store_stalled_ms. A backend whose requests time out leaves them at 0. */
     atomic_int puts_running;
@@ -52,6 +53,7 @@ struct object_store_ops {
     int (*size)(struct object_store *store, const char *name, int64_t *size, struct strbuf *error);
     int (*list)(struct object_store *store, struct object_page *page, struct strbuf *error);
     void (*close)(struct object_store *store);
+    bool (*has_harmful_rule)(struct object_store *store); /* lifecycle.h; NULL: it cannot know */
 };
 
 /* Overwrites *error with the line, and returns err. */

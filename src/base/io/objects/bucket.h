@@ -49,6 +49,7 @@ struct bucket_request {
 
     const char *object_type; /* only for Azure: the content type of the object that a list of blocks makes */
     const char *content_range; /* only for Google: the place of a chunk */
+    bool is_about_bucket;      /* only for Google: about its properties, and not its objects */
 
     /* Only for S3. */
     const char *tags;       /* as in struct object */

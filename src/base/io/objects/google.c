@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "base/io/objects/cloud_store.h"
+#include "base/io/objects/lifecycle.h"
 #include "base/json/value.h"
 #include "base/mem.h"
 #include "base/number.h"
@@ -27,8 +28,8 @@ static char *google_url_of(struct bucket *bucket, const char *name) {
 static void print_url(const struct cloud_store *cloud, const struct bucket_request *request,
                       struct strbuf *url) {
     bool is_upload = request->body, names_object = request->name && !is_upload;
-    strbuf_addf(url, "%s%s/storage/v1/b/%s/o", cloud->account.endpoint, is_upload ? "/upload" : "",
-                cloud->name);
+    strbuf_addf(url, "%s%s/storage/v1/b/%s%s", cloud->account.endpoint, is_upload ? "/upload" : "",
+                cloud->name, request->is_about_bucket ? "" : "/o");
     if (names_object) {
         strbuf_adds(url, "/");
         url_add_encoded(url, cloud->bucket.prefix, strlen(cloud->bucket.prefix), "");
@@ -187,7 +188,7 @@ static int google_judge_missing(struct bucket *bucket, const char *name, const s
 
 const struct cloud_api google_api = {
     {google_prepare, bucket_check_free, google_put, cloud_delete, cloud_clean, bucket_get, bucket_get_all,
-     bucket_size, google_list, cloud_close},
+     bucket_size, google_list, cloud_close, google_has_harmful_rule},
     {google_url_of, cloud_attempt, google_judge_missing},
     google_fetch_token,
     google_send,

@@ -117,6 +117,7 @@ static int probe_conditions(struct s3_store *s3, const struct object *object, st
      * obeys the condition. */
     int err = s3_upload(s3, object, true, error);
     if (err && err != OE_EXISTS && err != OE_INVALID) return err;
+    if (!err) atomic_store(&s3->bucket.store.lacks_conditions, true);
 
     enum s3_conditions unknown = S3_CONDITIONS_UNKNOWN;
     atomic_compare_exchange_strong(&s3->conditions, &unknown,

@@ -312,7 +312,10 @@ int s3_upload(struct s3_store *s3, const struct object *object, bool is_probe, s
     }
 
     if (!err && used.checksum != first.checksum) atomic_store(&s3->checksum, S3_MD5);
-    if (!err && used.condition != first.condition) atomic_store(&s3->conditions, S3_CONDITIONS_REFUSED);
+    if (!err && used.condition != first.condition) {
+        atomic_store(&s3->conditions, S3_CONDITIONS_REFUSED);
+        atomic_store(&s3->bucket.store.lacks_conditions, true);
+    }
     return err;
 }
 

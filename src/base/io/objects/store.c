@@ -186,6 +186,19 @@ const char *object_store_delete_warning(struct object_store *store) {
            "and still take space: add a lifecycle rule that expires noncurrent versions";
 }
 
+const char *object_store_put_warning(struct object_store *store) {
+    if (!atomic_load(&store->lacks_conditions)) return NULL;
+    return "the server does not support If-None-Match, so of two simultaneous writes of one name, one can be "
+           "lost: use a server that supports it";
+}
+
+const char *object_store_lifecycle_warning(struct object_store *store) {
+    if (!store->ops->has_harmful_rule || !store->ops->has_harmful_rule(store)) return NULL;
+    return "a lifecycle rule of the bucket deletes or archives current objects under this prefix, so records "
+           "will be lost or unreadable: let it expire only noncurrent versions, or limit it to other "
+           "prefixes";
+}
+
 int object_store_clean(struct object_store *store, int64_t before_ms, object_filter *is_own,
                        struct strbuf *error) {
     RETURN_REPEATED(store, NULL, error, store->ops->clean(store, before_ms, is_own, error));

@@ -110,6 +110,11 @@ int object_store_delete(struct object_store *store, const char *name, struct str
 /* NULL, or a static sentence for the user: the deletes so far have freed no space, and what to do about
  * it. */
 const char *object_store_delete_warning(struct object_store *store);
+/* The same, once a put has shown that the server has no conditional writes. */
+const char *object_store_put_warning(struct object_store *store);
+/* The same if a lifecycle rule deletes or archives the store's objects. It asks the bucket once, for some
+ * seconds at most. NULL also if the rules cannot be read. */
+const char *object_store_lifecycle_warning(struct object_store *store);
 /* For how long puts have been under way without any of them advancing; 0 if there are none. A write to a
  * folder can hang forever without an error. Any thread; does not block. */
 int64_t object_store_stalled_ms(const struct object_store *store);

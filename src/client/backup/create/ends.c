@@ -14,7 +14,12 @@
  * A cluster that has never had a transaction needs one round. */
 #include "client/backup/create/ends.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "api/describe_transactions.h"
 #include "api/list_transactions.h"
+#include "base/err.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "client/admin/read_only.h"
@@ -48,7 +53,8 @@ struct survey {
     int64_t *rounds[ROUNDS]; /* the end of each log */
     int64_t round_ms[ROUNDS];
     int rounds_n;
-    bool is_stuck; /* a commit has not finished its markers */
+    bool is_stuck;      /* a commit has not finished its markers */
+    bool has_left_open; /* a wait for markers has ended while transactions were open */
 
     /* under the backup's lock */
     struct txn_parts parts;
@@ -193,9 +199,40 @@ static int await_markers(struct survey *survey) {
         clock_sleep_ms(pause);
     }
 
+    survey->has_left_open |= !is_done;
     free(written);
     vec_free(&waiting);
     return status;
+}
+
+/* A list of transactions silently lacks those that the user may not describe. Any broker refuses such an id
+ * before it looks for its coordinator. */
+static void warn_of_unseen_transactions(struct backup *backup) {
+    struct admin *admin = &backup->main.admin;
+    char name[32];
+    snprintf(name, sizeof name, "%016" PRIx64, clock_entropy());
+    struct describe_transactions_request request = {(struct kstr[]){kstr_of(name)}, 1};
+    struct describe_transactions_response response;
+
+    client_set_probing(admin->client, true);
+    int err = client_do(admin->client, &(struct client_call){.key = API_DESCRIBE_TRANSACTIONS,
+                                                             .request = &request,
+                                                             .response = &response,
+                                                             .arena = &admin->arena});
+    client_set_probing(admin->client, false);
+
+    const char *why = NULL;
+    if (err == OE_UNSUPPORTED)
+        why = "Apache Kafka before 3.0 does not report that";
+    else if (!err && response.transaction_states_n == 1 &&
+             response.transaction_states->error_code == KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+        why = "Allow this user to describe the transactional id '*'";
+
+    if (why)
+        backup_warn(backup,
+                    "cannot check whether the open transactions were being committed, so a restore of this "
+                    "point may lack a part of one. %s",
+                    why);
 }
 
 /* ---- rounds ---- */
@@ -376,6 +413,7 @@ static int cut_between_transactions(struct survey *survey, struct point *point) 
     set_ends(survey, point, round);
     replay_apply(&survey->replay, &survey->parts, survey->rounds[round], point);
 
+    if (survey->has_left_open) warn_of_unseen_transactions(backup);
     bool lacks_commits =
         survey->lacks_commits || (survey->ends->wants_commits && !survey->ends->commit_logs.n);
     if (lacks_commits && survey->parts.n && point->groups.n)

@@ -137,6 +137,7 @@ static int note_topics(struct backup *backup, const struct backup_selection *sel
             omissions_offer_topic(backup, selection->topics_text, point, &response));
     omissions_warn_of_unmatched(backup, selection, point, NULL, &response);
     warn_of_claimed_topics(backup, selection, point);
+    omissions_warn_of_hidden(backup, selection, point);
     return 0;
 }
 
@@ -270,6 +271,7 @@ static int drop_marked_topics(struct backup *backup, const struct backup_selecti
     vec_each (topic, &point->topics) {
         if (renamed_is_listed(selection->topics_text, kstr_of(topic->name)) ||
             !holds_connectors(backup, base, topic, leaders)) {
+            omissions_warn_of_state(backup, topic);
             point->topics.at[kept++] = *topic;
             continue;
         }

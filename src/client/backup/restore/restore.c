@@ -10,6 +10,7 @@
 #include "api/alter_mirrors.h"
 #include "base/io/clock.h"
 #include "base/sort.h"
+#include "client/backup/omissions.h"
 #include "client/backup/restore/acls.h"
 #include "client/backup/restore/configs.h"
 #include "client/backup/restore/feed.h"
@@ -305,6 +306,8 @@ int backup_restore(struct backup *backup, const struct restore_options *options,
     if (!status) status = restore_configs_choose(backup, &plan);
     if (!status) status = check_topics(backup, &plan, false);
     if (!status) restore_schemas_warn_if_left_out(backup, &plan);
+    for (int i = 0; !status && i < plan.topics.n; i++)
+        omissions_warn_of_state(backup, plan.topics.at[i].saved);
     if (!status) status = feed_check(backup, &plan);
     if (!status) status = restore_services_spare_groups(backup, &plan);
     if (!status) status = settings_check(backup, &plan, restored);

@@ -155,11 +155,35 @@ int restore_schemas_keep_needed(struct backup *backup, struct plan *plan) {
     return status;
 }
 
+/* The topic that was saved, as when a cluster gets some of its own topics back, has the same ids. */
+static void warn_of_other_schemas(struct backup *backup, const struct point *point) {
+    char *names[] = {BACKUP_SCHEMAS_TOPIC};
+    struct admin *admin = &backup->main.admin;
+    struct metadata_response response;
+
+    client_set_probing(admin->client, true);
+    int status = admin_metadata(admin, names, 1, &response);
+    client_set_probing(admin->client, false);
+    if (status || response.topics_n != 1 || response.topics->error_code) return;
+
+    const struct point_topic *saved = point_find_topic(point, BACKUP_SCHEMAS_TOPIC);
+    bool is_same = saved ? uuid_equal(&saved->id, &response.topics->topic_id)
+                         : kstr_is(response.cluster_id, point->cluster_id);
+    bool had_none = !saved && !point->selection.topics && !(point->selection.without & BACKUP_SCHEMAS);
+    if (!is_same && !had_none)
+        backup_warn(backup, "this cluster has its own '" BACKUP_SCHEMAS_TOPIC "', so the schema ids in the "
+                            "restored records may name other schemas here, and the records may be misread");
+}
+
 void restore_schemas_warn_if_left_out(struct backup *backup, const struct plan *plan) {
     const struct point *point = &plan->point;
     const struct plan_topic *topic = plan_find_topic(plan, BACKUP_SCHEMAS_TOPIC);
     bool is_restored = topic && !strcmp(topic->name, BACKUP_SCHEMAS_TOPIC);
-    if (is_restored || plan->options->selection.without & BACKUP_SCHEMAS) return;
+    if (is_restored) return;
+    if (plan->options->selection.without & BACKUP_SCHEMAS) {
+        warn_of_other_schemas(backup, point);
+        return;
+    }
 
     bool is_saved =
         point_find_topic(point, BACKUP_SCHEMAS_TOPIC) || point_find_topic(&plan->next, BACKUP_SCHEMAS_TOPIC);

@@ -41,6 +41,7 @@ enum {
     SILENT_BEATS = 3, /* after so many, the other process counts as gone */
     LIVE_BEATS = 2,   /* one may have been on its way when the predecessor was killed */
     COUNT_DIGITS = 20,
+    STORE_CHECK_MS = 24 * 3600 * 1000,
     PLACE_MAX = 16 << 10, /* bytes */
 };
 
@@ -191,6 +192,17 @@ static void set_standing(struct tiering *t, enum standing standing) {
     if (standing == STANDING_OTHER_OWNER) LOG_ERROR("tiering", OTHER_OWNER, tiering_beat_folder(t, folder));
 }
 
+/* After a put, which has tested the server. Somebody may add a lifecycle rule at any time. */
+static void warn_of_store(struct tiering *t) {
+    if (clock_mono_ms() < t->heartbeat.store_check_ms) return;
+    t->heartbeat.store_check_ms = clock_mono_ms() + STORE_CHECK_MS;
+
+    const char *warning = object_store_put_warning(t->store);
+    if (warning) LOG_WARN("tiering", "%s", warning);
+    warning = object_store_lifecycle_warning(t->store);
+    if (warning) LOG_WARN("tiering", "%s", warning);
+}
+
 enum outcome tiering_beat(struct tier_job *job) {
     struct tiering *t = job->tiering;
     struct beats beats = {0};
@@ -203,8 +215,10 @@ enum outcome tiering_beat(struct tier_job *job) {
     enum standing seen = err ? STANDING_UNKNOWN : watch_others(t, &beats);
     if (seen == STANDING_ALONE) err = check_places(t, &beats, &seen, &job->problem);
     if (!err && seen != STANDING_UNKNOWN) set_standing(t, seen);
-    if (!err && t->standing == STANDING_ALONE)
+    if (!err && t->standing == STANDING_ALONE) {
         err = write_beat(t, &beats, seen == STANDING_ALONE, &job->problem);
+        if (!err) warn_of_store(t);
+    }
 
     vec_free(&beats);
     return err ? JOB_FAILED : JOB_DONE;

@@ -155,6 +155,7 @@ struct heartbeat {
     int64_t count;                 /* in the name of its last object */
     int64_t first_seen, last_seen; /* the counts of another process; 0: there is none */
     int64_t seen_ms;               /* when the last one appeared; monotonic */
+    int64_t store_check_ms;        /* monotonic: when the settings of the store are checked next */
 };
 
 struct tiering {
