@@ -56,6 +56,7 @@ struct recovery {
     enum scheduler_topic searched; /* for records that are done */
     int64_t receipts_read, restored, done[SCHEDULER_TOPICS];
     bool may_lack_more;
+    bool is_replaced[SCHEDULER_TOPICS]; /* it lacks records because it is a new topic, and no copy */
 };
 
 /* ---- reading ---- */
@@ -270,6 +271,13 @@ static int find_copy(struct scheduler *scheduler, const struct metadata_response
     return 0;
 }
 
+/* A copy has another id too, but a failover or a restore has begun a later era in it. */
+static bool is_new_topic(const struct recovery *recovery, const struct copy *copy) {
+    const struct uuid *id = &copy->leader.topic_id;
+    return !uuid_is_zero(id) && !uuid_equal(id, &recovery->topic_ids[copy->topic]) &&
+           !era_of(copy->leader.epoch);
+}
+
 static int check_topic(struct recovery *recovery, enum scheduler_topic topic) {
     struct claim *claims = recovery->claims[topic].at;
     int n = recovery->claims[topic].n;
@@ -297,6 +305,7 @@ static int check_topic(struct recovery *recovery, enum scheduler_topic topic) {
         const struct claim *sent = NULL;
         err = find_copy(recovery->scheduler, &metadata, partition, &copy);
         if (!err && end > first) err = find_missing(recovery, &copy, &claims[first], end - first, &sent);
+        if (!err && n && !partition) recovery->is_replaced[topic] = is_new_topic(recovery, &copy);
         if (!err && copy.end > copy.start) err = find_done(recovery, &copy, sent);
     }
     return err;
@@ -367,6 +376,13 @@ static void report_outcome(const struct recovery *recovery) {
                        ") are not sent again.",
                        names[topic], names[SCHEDULER_STATE],
                        topic == SCHEDULER_TARGET ? "deliveries" : "dead letters", recovery->done[topic]);
+
+    for (enum scheduler_topic topic = SCHEDULER_LETTERS; topic <= SCHEDULER_TARGET; topic++)
+        if (recovery->restored && recovery->is_replaced[topic])
+            task->warn(task,
+                       "The topic %s is new, and no copy, so it gets all that %s still has of what was sent. "
+                       "Its consumers may see those records twice.",
+                       names[topic], names[SCHEDULER_STATE]);
 
     if (lost) scheduler->direct->count(scheduler->direct, 0, 0, lost);
     if (lost || recovery->may_lack_more)
