@@ -161,7 +161,8 @@ def what_has_no_rule_is_open_only_if_it_is_on_both_sides():
             equal([on_topic(target, "bob", topic) for topic in ("unnamed", "named")], [wanted, NOTHING], f"{at_source} to {at_target}")
 
             source.kill()
-            warnings = " ".join(as_json(target, "link", "failover", "dr")["warnings"]) if described(target) else ""
+            described(target)
+            warnings = " ".join(one for one in as_json(target, "link", "failover", "dr")["warnings"] if "reuse the offsets" not in one)
             check(says in warnings and bool(says) == bool(warnings), f"{at_source} to {at_target}: {warnings!r}")
             equal(on_topic(target, "bob", "unnamed"), wanted, "after a failover")
 

@@ -132,13 +132,15 @@ def a_failover_says_what_it_loses():
 
         preview = as_json(target, "link", "failover", "dr", "--dry-run")
         equal((preview["done"], [(t["name"], t["lost"]) for t in preview["topics"]]), (False, [("t", 3)]), "the preview")
-        check("t: lacks 3 records" in command(target, "link", "failover", "dr", "--dry-run").stdout, "the preview as text")
+        said = command(target, "link", "failover", "dr", "--dry-run").stdout
+        check("t: lacks 3 records" in said and "If the source still runs, stop its producers" in said, said)
 
         source.kill()
         command(target, "link", "promote", "dr", "--timeout-ms", 300, status=1)
         equal(try_write(target, "t"), POLICY_VIOLATION, "a write after the dry run and a promotion without the source")
 
-        equal(as_json(target, "link", "failover", "dr")["done"], True, "the failover")
+        failover = as_json(target, "link", "failover", "dr")
+        check(failover["done"] and "reuse the offsets" in " ".join(failover["warnings"]), failover)
         write(target, "t", "x")
         equal(read(target, "t"), list("abx"), "the topic")
         equal((as_json(target, "link", "describe", "dr")["state"], states(target)), ("ended", {"t": "ended"}), "the link")

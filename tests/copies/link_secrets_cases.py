@@ -53,8 +53,11 @@ def the_password_is_not_stored_and_may_change():
 
             make = ("link", "create", "dr", "--from", source.guarded)
             login = f'sasl.jaas.config={SCRAM_MODULE} required username="alice" password="${{env:LINK_PASSWORD}}";'
-            command(target, *make, "--source-mechanism", "SCRAM-SHA-512", "--source-option", login, "--dry-run")
-            command(target, *make, "--source-login", "alice", "--source-password", f"${{dir:{vault}:password}}")
+            said = command(target, *make, "--source-login", "alice", "--dry-run", env={"OTTLA_SOURCE_PASSWORD": FIRST}).stderr
+            check("is stored unencrypted" in said and "s3cr3t" not in said, said)
+            said = command(target, *make, "--source-mechanism", "SCRAM-SHA-512", "--source-option", login, "--dry-run").stderr
+            said += command(target, *make, "--source-login", "alice", "--source-password", f"${{dir:{vault}:password}}").stderr
+            check("unencrypted" not in said, said)
             comes_to_have(target, "t", "a")
 
             file.unlink()

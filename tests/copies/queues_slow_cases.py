@@ -176,6 +176,17 @@ def a_failover_finds_the_state_ahead_of_the_target():
 
 
 @story
+def a_target_that_is_replaced_after_a_failover_is_named():
+    with linked_scheduler() as (_, target, _, new):
+        command(target, "link", "failover", "dr", "--yes")
+        new.ottla("topic", "delete", TARGET)
+        create(target, TARGET)
+        command(target, "cluster", "resume")
+        target.api.wait_trace("later", f"The topic {TARGET} is new, and no copy")
+        Application(target.bootstrap).expect(b"copied")
+
+
+@story
 def a_fail_back_cuts_off_a_delivery():
     """The scheduler never runs at the standby, so it finds its topics with their old ids."""
     with linked_scheduler() as (source, target, old, new):
@@ -387,6 +398,7 @@ def dead_letters_arrive_with_a_warning_and_are_not_diverted():
             command(target, "config", "set", "group", "workers", f"{DLQ}topic.name=dlq.mine")
             said = command(target, *words).stderr
             check("`ottla feature upgrade share.version=2`" in said and "go to another topic here" in said, said)
+            check("they may get their last records twice" in said, said)
             comes_to_have_settings(target, "workers", f"{DLQ}topic.name=dlq.mine")
 
 

@@ -234,5 +234,20 @@ def a_link_does_not_mirror_topics_that_the_nodes_have_renamed():
         check_waits_for_secret_and_resume(standby, standby.api, hook)
 
 
+@case(needs=(), seconds=300)
+def copies_warn_of_marked_topics_that_the_user_has_listed():
+    store, listed = case_folder(), ("--topics", "|".join([".*", *RENAMED.values()]))
+    with sites({}, {}, {}) as (source, target, standby, hook):
+        create(source, "orders", "first")
+        with workers(source) as web:
+            add_sink(source, web, hook)
+        forget_names(source)
+
+        for site, *words in ((source, "backup", "create", "--to", store, *listed), (target, "backup", "restore", "--from", store),
+                             (standby, "link", "create", "dr", "--from", source.bootstrap, *listed), (standby, "link", "promote", "dr")):
+            said = command(site, *words).stderr
+            check(all(f"'{topic}' holds the state of connectors. Whoever may read" in said for topic in RENAMED.values()), said)
+
+
 if __name__ == "__main__":
     main()

@@ -24,6 +24,11 @@
 #include "kafka/wire/kerr.h"
 #include "cli/names.h"
 
+/* A failover does not contact the source, so it cannot know whether this applies. */
+#define TWO_SOURCES                                                                                          \
+    "If the source still runs, stop its producers: it accepts writes too, which `ottla link reverse` "       \
+    "deletes."
+
 struct change {
     struct cli *cli;
     struct admin admin;
@@ -170,17 +175,20 @@ static int send_request(struct change *x, enum attempt attempt) {
 
 /* ---- the answer ---- */
 
+static bool gives_up_source(const struct change *x) {
+    return x->verb == LINK_VERB_FAILOVER || x->verb == LINK_VERB_DELETE;
+}
+
 static void print_effect(struct change *x, FILE *to, const struct alter_link_response_effect *effect) {
     char count[COUNT_TEXT], time[DURATION_TEXT];
     bool is_preview = x->request.validate_only || x->answer.needs_force;
-    bool gives_up_source = x->verb == LINK_VERB_FAILOVER || x->verb == LINK_VERB_DELETE;
     const char *separator = ": ";
     fprint_escaped(to, "  %s", admin_cstr(&x->admin, effect->name));
 
     if (effect->lost_records > 0) {
         fprintf(to, ": lacks %s of the source", format_count(count, effect->lost_records, "record"));
         separator = "; ";
-    } else if (gives_up_source && effect->lost_records == 0) {
+    } else if (gives_up_source(x) && effect->lost_records == 0) {
         fputs(": has all records that were seen at the source", to);
         separator = "; ";
     }
@@ -259,6 +267,7 @@ static void print_outcome(struct change *x) {
         link_print_skipped_acl(&x->admin, i, x->answer.skipped_acls_count, acl->rule, acl->is_narrowed,
                                acl->reason);
     }
+    if (gives_up_source(x) && x->answer.topics_n > 0) puts(TWO_SOURCES);
     fflush(stdout);
     print_warnings(x);
     warn_of_unmatched_topics(x);

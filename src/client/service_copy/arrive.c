@@ -392,7 +392,7 @@ int services_arrive(struct arrival *arrival, struct service_list *services) {
     if (!services->n) return 0;
 
     services_init(&landing.own);
-    int status = look_at_cluster(&landing), failures = 0;
+    int status = look_at_cluster(&landing), failures = 0, shares_before = arrival->arrived[SERVICE_SHARE];
     for (int i = 0; !status && i < services->n; i++) {
         struct service_copy *service = &services->at[i];
         cluster->is_group_refused = false;
@@ -403,6 +403,10 @@ int services_arrive(struct arrival *arrival, struct service_list *services) {
         failures += !cluster->is_group_refused;
     }
 
+    if (arrival->arrived[SERVICE_SHARE] > shares_before)
+        service_cluster_warn(
+            cluster,
+            "share groups continue at their stored start offsets, so they may get their last records twice");
     if (!status) services_warn_of_missing(cluster, services, &landing.own);
     services_free(&landing.own);
     if (status || !failures) return status;

@@ -15,6 +15,7 @@
 #include "node/server/links/groups.h"
 #include "node/server/links/holds.h"
 #include "node/server/links/source.h"
+#include "node/server/links/visibility.h"
 #include "node/server/network/security/access.h"
 #include "node/server/node.h"
 
@@ -48,6 +49,7 @@ struct driver {
     bool complained;
     bool holds_commits; /* some that it has read are not here as the source has them */
     struct holds holds;
+    struct hidden_watch hidden;
     int64_t unheld_ms; /* monotonic: all commits that the source had then have been released */
 
     /* What it reports; under the lock. */
@@ -218,6 +220,8 @@ static bool open_source(struct driver *d, bool *has_secrets) {
     if (w->source && settings == d->settings && secrets == d->secrets) return true;
     d->settings = settings;
     d->secrets = secrets;
+    visibility_free(&d->hidden); /* it may be another user, or other topics */
+    d->hidden = (struct hidden_watch){0};
     return work_open_source(w, &w->link);
 }
 
@@ -359,6 +363,7 @@ static void run_round(struct driver *d) {
     carrier_follow(d->carrier, w, repeats);
     if (repeats) link_brokers_move_on(w->source);
     if (!has_secrets) work_check_properties(w);
+    visibility_follow(&d->hidden, w, &left);
 
     publish(d, complete ? (d->unheld_ms < began ? d->unheld_ms : began) : 0, &left);
     vec_free(&left);
@@ -412,6 +417,7 @@ static void drive(struct task *task) {
     arena_free(&d->left_arena);
     arena_free(&d->acls_arena);
     holds_free(&d->holds);
+    visibility_free(&d->hidden);
     vec_free(&d->held_groups);
     arena_free(&d->held_arena);
     free(d);

@@ -13,6 +13,7 @@
 #include "client/admin/groups/coordinators.h"
 #include "node/server/links/carrier.h"
 #include "node/server/links/missing.h"
+#include "node/server/links/visibility.h"
 #include "node/server/network/security/access.h"
 
 enum {
@@ -226,6 +227,16 @@ static void warn_of_refills(struct verb *v) {
     }
 }
 
+/* A count of -1 is not known, so records may be missing there too. */
+static void warn_of_reused_offsets(struct verb *v) {
+    vec_each (effect, &v->effects) {
+        if (!effect->lost_records) continue;
+        verb_warn(v, "New records here reuse the offsets of any that were not copied, so rewind the offsets "
+                     "that you keep outside Kafka. Consumers and connectors may repeat their last records.");
+        return;
+    }
+}
+
 bool verb_failover(struct verb *v) {
     struct work *w = &v->work;
     bool has_acls = w->link.acls && w->link.state != LINK_ENDED;
@@ -233,6 +244,7 @@ bool verb_failover(struct verb *v) {
     w->wants_acl_report = has_acls;
     ending_preview(v);
     w->wants_acl_report = false;
+    warn_of_reused_offsets(v);
     warn_of_refills(v);
     if (has_acls) take_drivers_acl_report(v);
     services_warn_of_state(v, true);
@@ -533,6 +545,7 @@ bool ending_drain(struct verb *v, bool frozen) {
 
 void ending_warn_of_topics(struct verb *v) {
     const struct work *w = &v->work;
+    visibility_warn(v);
     services_warn_of_state(v, true);
     if (!v->named.count) services_warn_of_rights(v);
 

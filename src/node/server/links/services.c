@@ -8,10 +8,12 @@
  *    afterwards. So whoever may write them at the source decides what can be resumed here. */
 #include "api/describe_acls.h"
 #include "api/describe_causes.h"
+#include "api/describe_configs.h"
 #include "base/io/clock.h"
 #include "client/service_copy/renamed.h"
 #include "client/state/topics.h"
 #include "kafka/config/config.h"
+#include "kafka/config/state_keys.h"
 #include "kafka/security/own_names.h"
 #include "node/server/links/source.h"
 #include "node/server/links/verb.h"
@@ -57,7 +59,7 @@ static void *ask(struct work *w, int16_t key, const void *request) {
     return link_brokers_ask_any(w->source, &call, until_ms) ? NULL : call.response;
 }
 
-static const struct describe_causes_response *ask_rights(struct work *w, const char *topic) {
+const struct describe_causes_response *services_ask_rights(struct work *w, const char *topic) {
     struct describe_causes_request q;
     describe_causes_request_init(&q);
     q.rights_on.resource_type = ACL_TOPIC;
@@ -100,7 +102,7 @@ static void warn_of_rights_on(struct verb *v, const char *name, bool has_passwor
     bool is_copied = is_mirror(w, name) || is_to_mirror(w, name);
     if (!is_copied && !work_topic(w, kstr_of(name))) return;
 
-    const struct describe_causes_response *r = ask_rights(w, name);
+    const struct describe_causes_response *r = services_ask_rights(w, name);
     if (!r || r->ownership != OWNERSHIP_OWN) return;
     if (!strcmp(name, SQL_CATALOG_TOPIC) && !r->has_sql_catalog) return;
 
@@ -120,7 +122,7 @@ static void warn_of_rights_on(struct verb *v, const char *name, bool has_passwor
 
 void services_warn_of_rights(struct verb *v) {
     struct work *w = &v->work;
-    const struct describe_causes_response *source = ask_rights(w, ALERTS_TOPIC);
+    const struct describe_causes_response *source = services_ask_rights(w, ALERTS_TOPIC);
     if (!source || source->ownership != OWNERSHIP_OWN) return;
 
     /* Only who may describe the cluster sees the claims. Otherwise Kafka Connect's usual names must do. */
@@ -143,7 +145,7 @@ void services_warn_of_rights(struct verb *v) {
 }
 
 bool services_fail_if_hidden(struct work *w, const struct linked_topic *t) {
-    const struct describe_causes_response *r = ask_rights(w, t->topic->name);
+    const struct describe_causes_response *r = services_ask_rights(w, t->topic->name);
     if (!r || r->authorized_operations & 1 << ACL_DESCRIBE) return true;
 
     const char *user = r->principal_name.len > 0 ? work_text(&w->scratch, r->principal_name) : "USER";
@@ -165,6 +167,40 @@ static void warn_of_state_in(struct verb *v, bool ends, const char *name, const 
                   name, what);
 }
 
+/* Rule 4 of client/service_copy/renamed.h: a marked topic gets a mirror if --topics lists it. */
+static void warn_of_listed_state(struct verb *v) {
+    struct work *w = &v->work;
+    if (!w->metadata) return;
+
+    struct kstr key = KSTR(STATE_MARK_KEY);
+    struct describe_configs_request request = {
+        .resources = work_array(&w->scratch, w->metadata->topics_n, sizeof *request.resources)};
+    for (const source_topic *t = w->metadata->topics; t < w->metadata->topics + w->metadata->topics_n; t++)
+        if (t->name.len > 0 && renamed_is_listed(w->topic_pattern_text, t->name))
+            request.resources[request.resources_n++] =
+                (typeof(*request.resources)){CONFIG_TOPIC, t->name, &key, 1};
+
+    const struct describe_configs_response *r =
+        request.resources_n ? ask(w, API_DESCRIBE_CONFIGS, &request) : NULL;
+    for (int32_t i = 0; r && i < r->results_n; i++)
+        for (int32_t k = 0; k < r->results[i].configs_n; k++)
+            if (state_config_is_mark(r->results[i].configs[k].name, r->results[i].configs[k].value))
+                verb_warn(v, "'%s' " RENAMED_COPIED ".", work_text(&w->scratch, r->results[i].resource_name));
+}
+
+/* A mirror has its source's mark, even if it is older than that. */
+static void warn_of_marked_mirrors(struct verb *v) {
+    const struct work *w = &v->work;
+    for (const struct linked_topic *t = w->topics; t < w->topics + w->topics_n; t++) {
+        const struct config_set *configs =
+            image_configs(w->image, CONFIG_TOPIC, t->topic->name, (size_t)t->topic->name_len);
+        const char *mark = configs ? config_set_get(configs, STATE_MARK_KEY) : NULL;
+        bool is_ending = mirror_state_is_mirror(t->mirror.state) && verb_concerns(v, t);
+        if (is_ending && mark && state_config_is_mark(KSTR(STATE_MARK_KEY), kstr_of(mark)))
+            verb_warn(v, "'%s' " RENAMED_COPIED ".", t->topic->name);
+    }
+}
+
 void services_warn_of_state(struct verb *v, bool ends) {
     const struct work *w = &v->work;
 
@@ -184,6 +220,10 @@ void services_warn_of_state(struct verb *v, bool ends) {
     warn_of_state_in(v, ends, ALERTS_TOPIC, "silences and settings of alerts apply here");
     vec_free(&configs);
 
+    if (ends)
+        warn_of_marked_mirrors(v);
+    else
+        warn_of_listed_state(v);
     vec_each (topic, &v->work.connect_topics)
         if (!topic->is_carried) verb_warn(v, "'%s' is left out: " RENAMED_LEFT_OUT ".", topic->name);
 

@@ -3,6 +3,7 @@
 #include "base/secret.h"
 #include "client/text/alternatives.h"
 #include "node/server/links/verb.h"
+#include "node/server/links/visibility.h"
 #include "node/server/network/security/access.h"
 #include "node/server/node.h"
 
@@ -153,6 +154,7 @@ bool verb_create(struct verb *v) {
     w->link = link;
     w->topics_n = 0;
     verb_preview_acls(v, false);
+    visibility_warn(v);
     services_warn_of_rights(v);
     services_warn_of_state(v, false);
 
@@ -193,6 +195,22 @@ static void preview_changed_acls(struct verb *v, const struct link_config *link)
     w->deadline_ms = deadline_ms;
 }
 
+/* Other topics are wanted, or another user logs in. The source need not be reachable for the first. */
+static void warn_of_new_view(struct verb *v, bool moves) {
+    enum { ASK_MS = 2000 };
+    struct work *w = &v->work;
+    bool has_new_topics = v->in->topic_pattern.len >= 0;
+    if (w->link.state >= LINK_ENDING || (!has_new_topics && !moves)) return;
+
+    int64_t deadline_ms = w->deadline_ms;
+    w->deadline_ms = clock_mono_ms() + work_timeout(w, ASK_MS);
+    if (w->metadata || work_read_source(w)) visibility_warn(v);
+    if (has_new_topics) services_warn_of_state(v, false);
+
+    work_clear(w);
+    w->deadline_ms = deadline_ms;
+}
+
 bool verb_alter(struct verb *v) {
     struct work *w = &v->work;
     bool moves = v->in->source.len >= 0 || v->in->properties_n >= 0;
@@ -213,7 +231,7 @@ bool verb_alter(struct verb *v) {
                     !strcmp(link.groups, w->link.groups) && !strcmp(link.properties, w->link.properties);
 
         if (same || change_apply(w, q)) {
-            if (v->in->topic_pattern.len >= 0 && link.state < LINK_ENDING) services_warn_of_state(v, false);
+            warn_of_new_view(v, moves);
             preview_changed_acls(v, &link);
             return true;
         }

@@ -295,3 +295,44 @@ bool link_source_digest(const struct node *n, const char *properties, uint64_t *
     strbuf_free(&unshown);
     return is_read;
 }
+
+/* ---- what is stored ---- */
+
+static bool is_stored_secret(const char *value, bool has_references) {
+    return value && *value && !(has_references && count_references(value));
+}
+
+static bool login_has_stored_secret(const char *login, bool has_references) {
+    struct jaas *jaas;
+    struct strbuf unshown;
+    strbuf_init(&unshown, SENTENCE_MAX);
+    int err = parse_login(login, &jaas, &unshown);
+    strbuf_free(&unshown);
+    if (err || !jaas) return false; /* there is none, or it is one reference */
+
+    bool has_secret = false;
+    for (size_t i = 0; i < sizeof secret_options / sizeof *secret_options; i++)
+        has_secret |= is_stored_secret(jaas_option(jaas, NULL, secret_options[i]), has_references);
+    jaas_free(jaas);
+    return has_secret;
+}
+
+const char *link_source_stored_secret(const char *properties) {
+    struct properties given = {0};
+    struct strbuf unshown;
+    strbuf_init(&unshown, SENTENCE_MAX);
+    int err = properties_parse(&given, properties, strlen(properties), "the link's properties", &unshown);
+    strbuf_free(&unshown);
+
+    const char *found = NULL;
+    bool has_references = !err && properties_get(&given, LINK_HAS_REFERENCES);
+    for (size_t i = 0; !err && !found && i < sizeof secret_keys / sizeof *secret_keys; i++) {
+        const char *key = secret_keys[i], *value = properties_get(&given, key);
+        bool is_public = strstr(key, "certificate") || strstr(key, "truststore");
+        bool is_stored = !strcmp(key, JAAS) ? login_has_stored_secret(value, has_references)
+                                            : is_stored_secret(value, has_references);
+        if (is_stored && !is_public) found = key;
+    }
+    properties_free(&given);
+    return found;
+}

@@ -8,7 +8,7 @@
  *    allows. It may stand only where no error quotes the value, and the link then connects only to the
  *    provider's param.allowed.hosts, also for an OAuth token.
  *
- * Any thread; both functions may read files. */
+ * Any thread; the first two functions may read files. */
 #ifndef OTTLA_NODE_SERVER_LINKS_SOURCE_H
 #define OTTLA_NODE_SERVER_LINKS_SOURCE_H
 
@@ -34,5 +34,8 @@ int link_source_security(const struct node *n, const char *properties, struct cl
  * False: one of these cannot be read, and *digest stays. A file may be missing for a moment while it is
  * replaced, which is no reason to give up a login that works. */
 bool link_source_digest(const struct node *n, const char *properties, uint64_t *digest);
+/* The name of a property that has a password or a private key itself, in place of a reference; or NULL. The
+ * name is static. Pure. */
+const char *link_source_stored_secret(const char *properties);
 
 #endif

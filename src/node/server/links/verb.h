@@ -54,6 +54,10 @@ bool verb_check_login_stays(struct verb *v, const char *usual);
 
 /* ---- services.c: the topics of ottla's services ---- */
 
+struct describe_causes_response;
+
+/* The link's rights on a topic of the source, in `scratch`. NULL: the source does not report them. */
+const struct describe_causes_response *services_ask_rights(struct work *w, const char *topic);
 /* After verb_reach_source: names those that the source hides from the link, or that would be open here. */
 void services_warn_of_rights(struct verb *v);
 /* Names those that this cluster's services will act on. ends: the verb ends mirrors. Otherwise it sets what

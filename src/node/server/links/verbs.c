@@ -257,6 +257,22 @@ static bool check_topics(struct verb *v) {
     return true;
 }
 
+/* Without properties of its own, a reversal gives the link's to the other cluster. */
+static void warn_of_stored_secret(struct verb *v) {
+    bool is_reversal = v->in->verb == LINK_VERB_REVERSE;
+    bool takes_properties = is_reversal || v->in->verb == LINK_VERB_CREATE || v->in->verb == LINK_VERB_ALTER;
+    const char *properties = is_reversal ? v->work.link.properties : NULL;
+    if (takes_properties && v->in->properties_n >= 0) properties = verb_properties(v);
+
+    const char *key = properties ? link_source_stored_secret(properties) : NULL;
+    if (key)
+        verb_warn(
+            v,
+            "The secret in %s is stored unencrypted in %s cluster's metadata log, and stays there after "
+            "`alter` and `delete`. Use a reference instead: see `ottla link create --help`.",
+            key, is_reversal ? "the other" : "this");
+}
+
 static bool carry_out(struct verb *v) {
     const struct alter_link_request *in = v->in;
     if (!check_request(v)) return false;
@@ -267,6 +283,7 @@ static bool carry_out(struct verb *v) {
 
     struct mirrored_state mirrored = services_find_mirrored_state(v);
     if (!verbs[in->verb].run(v)) return false;
+    warn_of_stored_secret(v);
     if (!in->validate_only) {
         LOG_INFO("link", "link %s: %s is done", v->work.name, verbs[in->verb].name);
         verb_await_brokers(v);
