@@ -67,10 +67,10 @@ class Story(Host):
         os.symlink(name, self.path("next"))
         self.rename("next", "current")
 
-    def collect(self, *words, order=list):
+    def collect(self, *words, order=list, warning=None):
         said = self.once(*words)
         equal(order(record.value for record in self.records()), order(self.lines), f"the lines of {words} in {os.listdir(self.logs)}")
-        check("WARN" not in said, said)
+        equal([warning in line if warning else line for line in said.splitlines() if "WARN" in line], [True] if warning else [], said)
 
 
 @case(seconds=300, needs=())
@@ -366,7 +366,7 @@ def large_archives():
         host.collect("app.log")
         os.truncate(host.path("app.log"), 0)
         host.log("app.log")
-        host.collect("app.log")
+        host.collect("app.log", warning="app.log is rotated with copytruncate")
 
 
 @case(seconds=300, needs=())
