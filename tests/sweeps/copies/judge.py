@@ -71,6 +71,13 @@ class Claim:
         return difference.symptom in self.limits or any(has_word(said, name) for name in difference.excuses)
 
 
+def as_committed(key, position):
+    """None in place of the offset 0 that a group gets in an added partition without a commit, as docs/reference/develop/protocol.md
+    promises. Each commit of a history has metadata, and partition 0 is never an added one."""
+    kind, _, index = key
+    return None if kind == COMMIT and index > 0 and position == (0, "") else position
+
+
 class Judge:
     def __init__(self, claim, copy):
         self.claim, self.copy = claim, copy
@@ -224,8 +231,8 @@ class Judge:
             kind, group, index = key
             if kind not in self.claim.parts or not self.claim.has_group(group) or index >= len(seen.logs):
                 continue
-            log, got, subject = seen.logs[index], seen.positions.get(key), f"{group} at {topic.name}/{index}"
-            had = topic.positions.get(key, Timeline()).between(self.claim.first, self.claim.last)
+            log, got, subject = seen.logs[index], as_committed(key, seen.positions.get(key)), f"{group} at {topic.name}/{index}"
+            had = [as_committed(key, value) for value in topic.positions.get(key, Timeline()).between(self.claim.first, self.claim.last)]
             is_known = got and any(value and value[1] == got[1] for value in had)  # by its metadata, which no two commits share
             if got and got[0] > log.end:
                 yield Difference(f"a {kind} is beyond the end", subject, f"{got[0]}, and the log ends at {log.end}")
