@@ -6,7 +6,6 @@ import json
 import re
 import time
 
-from lib import s3
 from sweeps.copies import second_opinions, stores
 from sweeps.copies.dump import ACL, COMMIT, QUOTA, SCHEMAS, SHARE_POSITION, USER, dump
 from sweeps.copies.history import now_ms
@@ -71,7 +70,7 @@ def choose_selection(dice, verb):
 class BackupStory:
     def __init__(self, world):
         self.world, self.dice, self.trial, self.operator = world, world.dice, world.trial, world.operator
-        self.store, self.points = self.open_store(), []
+        self.store, self.points = world.store("store", "mnt"), []
         self.services = Services(world) if self.dice.chance("services", 1) else None
         self.saved = Selection() if self.services else choose_selection(self.dice, "create")
 
@@ -82,19 +81,12 @@ class BackupStory:
         if self.services:
             self.services.set_up(self.history)
 
-    def open_store(self):
-        if self.dice.pick("store", ["folder"] * 4 + ["s3"]) == "folder":
-            return stores.FolderStore(self.world.folder)
-        mock = self.world.stack.enter_context(s3.S3Mock())
-        self.operator.env.update(mock.env)
-        return stores.BucketStore(mock)
-
     def site_settings(self, name):
         settings = self.services.settings(name) if self.services else {}
         if self.tiering == "one-store":
-            return settings | tiering_settings(self.world.folder / "mnt" / stores.PREFIX)
+            return settings | tiering_settings(self.store.url)
         if self.tiering == "both" or (self.tiering, name) == ("source", "main"):
-            return settings | tiering_settings(self.world.folder / f"tiers-{name}")
+            return settings | tiering_settings(self.world.store("tier-store", f"tiers-{name}").url)
         return settings
 
     def backup(self, verb, *words):

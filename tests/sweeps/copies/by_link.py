@@ -39,7 +39,7 @@ class LinkStory:
     def site_settings(self, name):
         settings = self.services.settings(name) if self.services else {}
         if self.tiering in ("both", "one-store") or (self.tiering, name) == ("source", "main"):
-            settings |= tiering_settings(self.world.folder / ("tiers" if self.tiering == "one-store" else f"tiers-{name}"))
+            settings |= tiering_settings(self.world.store("tier-store", "tiers" if self.tiering == "one-store" else f"tiers-{name}").url)
         return settings
 
     def link(self, verb, *words, may_fail=False):

@@ -1,7 +1,6 @@
 """The story of a store that has the only copy of old records, while something happens to the node's disks or to the store."""
 
 import base64
-import contextlib
 import shutil
 
 from lib import records, wire
@@ -17,8 +16,8 @@ ACTS = {"write": 8, "transact": 4, "end_transaction": 3, "offload": 2, "trim": 1
 class TieringStory:
     def __init__(self, world):
         self.world, self.dice, self.trial = world, world.dice, world.trial
-        self.store = stores.FolderStore(world.folder)
-        self.site = world.start_site("main", tiering_settings(self.store.folder))
+        self.store = world.store("tier-store", "mnt")
+        self.site = world.start_site("main", tiering_settings(self.store.url))
         self.history = world.use_main(self.site)
         world.run(self.history, 10, ACTS)
         self.offload(self.history.topics(lambda topic: topic.is_tiered) or [self.history.create_topic("tiered")])
@@ -31,14 +30,17 @@ class TieringStory:
             self.history.offload_topic(topic)
 
     def segments_of(self, topic):
-        """{path: (log, end offset)} of the segments in the store that reach beyond their log's start."""
+        """{name: (log, end offset)} of the segments in the store that reach beyond their log's start."""
         found, topic_id = {}, base64.urlsafe_b64encode(bytes.fromhex(topic.id)).decode().rstrip("=")
-        for manifest in (self.store.folder / f"{topic.name}-{topic_id}").glob("*/*.rsm-manifest"):
-            log, path = topic.logs[int(manifest.parent.name)], manifest.with_suffix(".log")
-            with contextlib.suppress(FileNotFoundError):  # it is being deleted
-                last, _ = list(records.headers_of(path.read_bytes()))[-1]
+        for manifest in self.store.names():
+            folder, _, rest = manifest.partition("/")
+            if folder != f"{topic.name}-{topic_id}" or not manifest.endswith(".rsm-manifest"):
+                continue
+            log, name = topic.logs[int(rest.partition("/")[0])], manifest.removesuffix(".rsm-manifest") + ".log"
+            if batches := self.store.read(name):  # unless it is being deleted
+                last, _ = list(records.headers_of(batches))[-1]
                 if (end := last["baseOffset"] + last["lastOffsetDelta"] + 1) > log.starts.latest:
-                    found[path] = log, end
+                    found[name] = log, end
         return found
 
     def await_health(self, name, what, is_too_late=lambda: False):
@@ -66,11 +68,11 @@ class TieringStory:
         self.site.start()
 
         def deleted():
-            return [path for path in objects if not path.exists()]
+            return [name for name in objects if self.store.read(name) is None]
 
         self.await_health(newer.name, "the objects of a topic that the controller does not know", deleted)
         if happens(deleted, 1):
-            self.trial.find("the objects of a topic that nobody has deleted are deleted", newer.name, deleted()[0].name)
+            self.trial.find("the objects of a topic that nobody has deleted are deleted", newer.name, deleted()[0])
         self.history.past.topics = [topic for topic in self.history.past.topics if topic in older]
         self.judge_and_go_on("after a snapshot")
 

@@ -79,9 +79,10 @@ def happens(condition, seconds=3):
 
 
 def tiering_settings(store):
+    """store: a URL, or the path of a folder."""
     return {
         "remote.log.storage.system.enable": "true",
-        "ottla.remote.storage.url": f"file://{store}",
+        "ottla.remote.storage.url": store if "://" in str(store) else f"file://{store}",
         "remote.log.manager.task.interval.ms": 100,
         "rlmm.config.remote.log.metadata.topic.num.partitions": 1,
     }
@@ -121,6 +122,7 @@ class Site:
         self.cluster_id = base64.urlsafe_b64encode(b"\0" + hashlib.sha256((cluster or name).encode()).digest()[:15]).decode().rstrip("=")
         self.address, gated, controller = (f"127.0.0.1:{port_of(name, listener)}" for listener in range(3))
         self.gate, self.process, self.connection = Gate(gated), None, None
+        self.env = None  # of its node; None: this process's
 
         self.settings = {
             **SETTINGS,
@@ -146,7 +148,7 @@ class Site:
         words = ["storage", "format", "--cluster-id", self.cluster_id, "--config", self.properties, "--ignore-formatted"]
         subprocess.run([ottla_binary(), *words], check=True, capture_output=True, timeout=TIMEOUT)
         with open(self.log, "ab") as log:
-            self.process = bound.popen([ottla_binary(), "server", self.properties], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.process = bound.popen([ottla_binary(), "server", self.properties], stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=self.env)
 
         def serves():
             if self.has_crashed():

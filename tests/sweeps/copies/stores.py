@@ -1,24 +1,33 @@
-"""Where a backup is kept, and what else may be there."""
+"""Where backups and tiered segments are kept, and what else may be there."""
 
+import contextlib
 import shutil
 import time
 
-from lib import s3
+from lib import clouds, s3
 
 PREFIX = "kafka"
+CLOUDS = {"s3": ("s3", s3.S3Mock), "azure": ("azure", clouds.AzureMock), "google": ("gs", clouds.GoogleMock)}  # its scheme and its mock
+KINDS = ["folder"] * 3 + list(CLOUDS)
 
 
 class FolderStore:
     """A folder on a disk of its own."""
 
-    def __init__(self, folder):
-        self.mount_point = folder / "mnt"
+    def __init__(self, mount_point):
+        self.mount_point = mount_point
         self.folder = self.mount_point / PREFIX
         self.url = f"file://{self.folder}"
         self.mount_point.mkdir()
 
     def names(self):
         return {str(path.relative_to(self.folder)) for path in self.folder.rglob("*") if path.is_file()}
+
+    def read(self, name):
+        """None: it has been deleted."""
+        with contextlib.suppress(FileNotFoundError):
+            return (self.folder / name).read_bytes()
+        return None
 
     def copy(self, name, new_name):
         (self.folder / new_name).parent.mkdir(parents=True, exist_ok=True)
@@ -37,26 +46,42 @@ class FolderStore:
 
 
 class BucketStore:
-    def __init__(self, mock):
-        self.mock, self.url, self.away = mock, f"s3://{s3.BUCKET}/{PREFIX}", None
+    """A prefix in the bucket of a cloud's mock, which other stores may share."""
+
+    def __init__(self, scheme, mock, place):
+        self.mock, self.prefix, self.away = mock, f"{place}/{PREFIX}/", None
+        self.url = f"{scheme}://{s3.BUCKET}/{place}/{PREFIX}"
 
     def names(self):
-        return {name.removeprefix(f"{PREFIX}/") for name in self.mock.objects}
+        with self.mock.lock:
+            return {name.removeprefix(self.prefix) for name in self.mock.objects if name.startswith(self.prefix)}
+
+    def read(self, name):
+        return self.mock.objects.get(self.prefix + name)
 
     def copy(self, name, new_name):
-        self.mock.objects[f"{PREFIX}/{new_name}"] = self.mock.objects[f"{PREFIX}/{name}"]
+        with self.mock.lock:
+            self.mock.objects[self.prefix + new_name] = self.mock.objects[self.prefix + name]
 
     def begin_foreign_upload(self):
-        """Another program began it two days ago. Returns a test of whether it is still there."""
-        self.mock.uploads["foreign"] = s3.Upload(f"{PREFIX}/exports/large.tar", time.time() - 2 * 24 * 3600, {})
+        """Another program began it two days ago. Returns a test of whether it is still there. Only S3 lets a client abort it."""
+        if not isinstance(self.mock, s3.S3Mock):
+            return lambda: True
+        self.mock.uploads["foreign"] = s3.Upload(f"{self.prefix}exports/large.tar", time.time() - 2 * 24 * 3600, {})
         return lambda: "foreign" in self.mock.uploads
 
     def unmount(self):
-        """The endpoint leads to another server, whose bucket of that name is empty."""
-        self.away, self.mock.objects = self.mock.objects, {}
+        """The endpoint leads to another server, whose bucket of that name has nothing under the prefix."""
+        self.away = self.take_objects()
 
     def mount(self):
-        self.mock.objects = self.away
+        self.take_objects()
+        with self.mock.lock:
+            self.mock.objects.update(self.away)
+
+    def take_objects(self):
+        with self.mock.lock:
+            return {name: self.mock.objects.pop(name) for name in list(self.mock.objects) if name.startswith(self.prefix)}
 
 
 def copy_a_folder(store, random):

@@ -2,7 +2,7 @@
 
 import pathlib
 
-from sweeps.copies import judge
+from sweeps.copies import judge, stores
 from sweeps.copies.dump import Dump, dump
 from sweeps.copies.history import MINUTE, History
 from sweeps.copies.judge import Claim
@@ -23,9 +23,26 @@ class World:
     def __init__(self, trial, stack, commands):
         self.trial, self.dice, self.stack, self.commands = trial, trial.dice, stack, commands
         self.folder, self.operator, self.sites = pathlib.Path(trial.folder), Operator(trial), []
+        self.mocks, self.stores = {}, {}
+
+    def store(self, choice, place):
+        """The store of that place. choice: the name under which its kind is drawn. Sites that start later can reach it."""
+        kind = self.dice.pick(choice, stores.KINDS)
+        if place not in self.stores:
+            self.stores[place] = stores.FolderStore(self.folder / place) if kind == "folder" else self.bucket_store(kind, place)
+        return self.stores[place]
+
+    def bucket_store(self, kind, place):
+        """The environment names one endpoint for each cloud, so each has one mock."""
+        scheme, mock_type = stores.CLOUDS[kind]
+        if kind not in self.mocks:
+            self.mocks[kind] = self.stack.enter_context(mock_type())
+            self.operator.env.update(self.mocks[kind].env)
+        return stores.BucketStore(scheme, self.mocks[kind], place)
 
     def start_site(self, name, settings=None, cluster=None):
         site = Site(self.folder, name, {**(MAIN_DEFAULTS if name == "main" else SECOND_DEFAULTS), **(settings or {})}, cluster)
+        site.env = self.operator.env
         self.stack.callback(site.close)
         self.sites.append(site)
         site.start()
