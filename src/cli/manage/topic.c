@@ -2,7 +2,6 @@
 #include "cli/manage/topic.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "api/create_partitions.h"
 #include "api/create_topics.h"
@@ -234,19 +233,11 @@ static int alter_partitions(struct cli *c, struct admin *a) {
     return 0;
 }
 
-/* A user who may not read the configuration gets no warning. */
 static int confirm_if_compacted(struct cli *c, struct admin *a) {
-    struct describe_configs_response r;
-    struct kstr name = kstr_of(c->args[0]);
-    if (config_try(a, CONFIG_TOPIC, &name, 1, false, &r) || r.results_n != 1) return 0;
-
-    for (int32_t i = 0; i < r.results->configs_n; i++) {
-        bool is_policy = kstr_equal(r.results->configs[i].name, KSTR("cleanup.policy"));
-        if (is_policy && strstr(admin_cstr(a, r.results->configs[i].value), "compact"))
-            return confirm_warning(c, "the topic is compacted: if a key moves to another partition, neither "
-                                      "a new value nor a tombstone removes its value from the old one");
-    }
-    return 0;
+    if (!config_is_compacted(a, c->args[0])) return 0;
+    return confirm_warning(c,
+                           "the topic is compacted: if a key moves to another partition, neither a new value "
+                           "nor a tombstone removes its value from the old one");
 }
 
 static int topic_alter(struct cli *c) {

@@ -68,3 +68,14 @@ int config_send_changes(struct admin *a, const char *what, const config_resource
             status = admin_reject(a, what, r.responses[i].error_code, r.responses[i].error_message);
     return status;
 }
+
+bool config_is_compacted(struct admin *a, const char *topic) {
+    struct describe_configs_response r;
+    struct kstr name = kstr_of(topic);
+    if (config_try(a, CONFIG_TOPIC, &name, 1, false, &r) || r.results_n != 1) return false;
+
+    for (int32_t i = 0; i < r.results->configs_n; i++)
+        if (kstr_is(r.results->configs[i].name, "cleanup.policy"))
+            return strstr(admin_cstr(a, r.results->configs[i].value), "compact");
+    return false;
+}

@@ -29,6 +29,8 @@ int config_try(struct admin *a, enum config_type type, const struct kstr *names,
                struct describe_configs_response *r);
 int config_ask(struct admin *a, enum config_type type, const struct kstr *names, int n, bool docs,
                struct describe_configs_response *r);
+/* false also if the topic's configuration cannot be read. It reports no failure. */
+bool config_is_compacted(struct admin *a, const char *topic);
 /* Lists the resources of a type (0: of all) that have a configuration. 0 or an error of client_do. */
 int config_try_list(struct admin *a, int8_t type, struct list_config_resources_response *r);
 

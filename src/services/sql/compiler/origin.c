@@ -83,6 +83,7 @@ static void note_condition(struct compiler *c, const struct expr *e) {
     struct expr *origin = origin_of(c, e);
     if (origin) PUSH(c, c->record_conditions, origin);
     c->reads_tombstones |= same_name(e->text, "$1 IS NULL") && tests_for_tombstone(c, e);
+    c->filters_records |= !tests_for_tombstone(c, e) && (!origin || origin_find_other(c, origin, " _key "));
 }
 
 void origin_note_select(struct compiler *c, const struct select *select) {

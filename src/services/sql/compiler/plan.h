@@ -79,6 +79,8 @@ struct sql_plan {
     int stream_scan;
     struct sql_window window;
     bool reads_tombstones; /* it makes rows of them on purpose, by asking whether _value is null */
+    bool filters_records;  /* a WHERE can be true for one record of a key, and false for the next */
+    bool filters_windows;  /* it has a condition on the rows of its windows */
 };
 
 /* A scan's top for one execution. parameters: NULL if they are not known. */

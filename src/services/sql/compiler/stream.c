@@ -152,6 +152,7 @@ void stream_check_select(struct compiler *c, struct select *select, unsigned fla
     if (select->distinct.n) stream_refuse(c, -1, "DISTINCT");
     if (select->limit || select->offset) stream_refuse(c, -1, "LIMIT or OFFSET");
     if (flags & HAS_WINDOW) stream_refuse(c, -1, "a function with OVER");
+    c->filters_windows |= select->having || (c->window && select->where);
     if (!c->window) origin_note_select(c, select);
     if (c->scope->is_grouped || c->scope->has_aggregates) choose_window(c, select);
     if (!select->order.n) return;
@@ -179,6 +180,8 @@ void stream_finish_plan(struct compiler *c, const struct query *query, struct sq
 
     plan->stream_scan = c->stream->scan;
     plan->reads_tombstones = c->reads_tombstones;
+    plan->filters_records = c->filters_records;
+    plan->filters_windows = c->filters_windows;
     if (c->window) plan->window = c->window->call;
     if (c->window && plan->window.field) plan->window.times_text = origin_print_times(c, c->window->time);
 

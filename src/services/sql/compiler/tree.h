@@ -245,7 +245,7 @@ struct compiler {
     const struct range *stream; /* the one that it follows */
     const struct stream_window *window;
     struct exprs record_conditions; /* origins that a record must satisfy to give a row */
-    bool reads_tombstones;          /* as in struct sql_plan */
+    bool reads_tombstones, filters_records, filters_windows; /* as in struct sql_plan */
 };
 
 /* ---- support.c ---- */

@@ -2,6 +2,7 @@
  * PostgreSQL's CREATE DATABASE does. */
 #include "services/sql/continuous/manage.h"
 #include "services/sql/continuous/positions.h"
+#include "services/sql/continuous/stale_rows.h"
 #include "services/sql/session/select.h"
 #include "services/sql/session/statements.h"
 #include "services/sql/session/tree.h"
@@ -66,6 +67,8 @@ static int run_command(struct sql_portal *portal, struct sql_error *error) {
     if (!err && *notice.message) sql_session_notify(session, "NOTICE", &notice);
     if (!err && creation && sql_stream_starts_midway(&creation->stream, &notice))
         sql_session_notify(session, "NOTICE", &notice);
+    if (!err && creation && sql_may_leave_stale_rows(&creation->stream, &creation->sink, &notice))
+        sql_session_notify(session, "WARNING", &notice);
     if (!err && creation) {
         const struct sql_plan *plan = &creation->stream.first.plan;
         sql_guesses_warn_of_future(plan->guesses, plan->guesses_n);
