@@ -2,10 +2,11 @@
 import base64
 import json
 import os
+import shutil
 from pathlib import Path
 
 from lib.broker import ottla_binary
-from lib.case import case, check, equal, main, run
+from lib.case import case, case_folder, check, equal, main, run
 from lib.grants import ottla
 from lib.sasl import Guarded
 from lib.web import AUTHORIZER
@@ -86,6 +87,19 @@ def console_secrets(objects: dict[str, Json]) -> dict[str, list[str] | None]:
     """The keys that its pod gets of each secret; None stands for all."""
     secrets = [each["secret"] for each in objects["Deployment/kafka-console"]["spec"]["template"]["spec"]["volumes"] if "secret" in each]
     return {each["secretName"]: "items" in each and [item["key"] for item in each["items"]] or None for each in secrets}
+
+
+@case(seconds=120, needs=())
+def an_upgrade_warns_if_the_console_keeps_the_nodes_key() -> None:
+    """Helm prints the notes only with a cluster, so a copy of the chart renders them as an object."""
+    chart = Path(shutil.copytree(CHART, Path(case_folder(), "chart")))
+    (chart / "templates/NOTES.txt").rename(chart / "notes")
+    (chart / "templates/notes.yaml").write_text('notes: {{ tpl (.Files.Get "notes") . | toJson }}\n', encoding="utf-8")
+
+    command = [helm(), "template", "kafka", chart, KUBE_VERSION, "--is-upgrade", "--show-only", "templates/notes.yaml", "--values", "-"]
+    for values, warns in ((EVERYTHING, False), (EVERYTHING | {"console": {"service": True}}, True)):
+        notes = run(command, stdin=json.dumps(values).encode(), env={"KUBECONFIG": os.devnull})
+        equal("WARNING: the console serves HTTPS with the nodes" in notes, warns, f"a warning in {notes}")
 
 
 @case(seconds=120, needs=())

@@ -92,6 +92,17 @@ def refused(answer: Answer, status: int, words: str) -> None:
 
 
 @case(needs=())
+def a_cluster_without_acls_is_warned_of() -> None:
+    for authorizer, warns in (("", True), (AUTHORIZER["authorizer.class.name"], False)):
+        with tempfile.TemporaryDirectory() as folder, OpenIdProvider(folder) as provider, tempfile.TemporaryFile("w+") as log:
+            with trusting(provider, **{"authorizer.class.name": authorizer}) as broker:
+                with Web(broker.guarded, *SCRAM, *oidc_options(provider.issuer), log=log) as web:
+                    equal(Visitor(web).log_in(provider)[0], 200, "the status of the login")
+            log.seek(0)
+            equal("the cluster has no ACLs" in log.read(), warns, f"a warning with the authorizer {authorizer!r}")
+
+
+@case(needs=())
 def the_cluster_sees_the_person() -> None:
     with console(parameters="audience=kafka") as (provider, web, _):
         alice, bob = Visitor(web), Visitor(web)

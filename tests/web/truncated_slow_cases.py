@@ -5,7 +5,7 @@ import pathlib
 
 from cli.truncated_slow_cases import play
 from lib.broker import Broker, ottla_binary, reference
-from lib.case import case, check, equal, main, run, wait_for
+from lib.case import case, case_folder, check, equal, main, run, wait_for
 from lib.rest import QUICK, Consumer, code, places
 from lib.web import Web
 from lib.wire import Connection, errors_in
@@ -69,8 +69,8 @@ class Group:
 
 
 @contextlib.contextmanager
-def group(**settings):
-    with Broker("ottla", extra={**QUICK, **settings}) as broker, Web(broker.start().bootstrap) as web:
+def group(log=None, **settings):
+    with Broker("ottla", extra={**QUICK, **settings}) as broker, Web(broker.start().bootstrap, log=log) as web:
         yield Group(broker, web)
 
 
@@ -111,6 +111,15 @@ def an_unknown_fork_stops_an_instance_unless_it_has_chosen_a_reset():
         equal(consumer.do("/offsets", None).committed("t", 0), [11 + POSITION_EPOCHS], "the commit")
         equal(g.consumer("earliest").values(30), list(range(30)), "with a setting")
         equal(consumer.do("/positions/beginning", places("t", 0)).values(30), list(range(30)), "after a seek")
+
+
+@case(seconds=180, needs=())
+def a_skip_after_an_unknown_fork_is_logged():
+    path = pathlib.Path(case_folder(), "web.log")
+    with path.open("wb") as log, group(log) as g:
+        g.lose(POSITION_EPOCHS + 1)
+        consumer = g.consumer("latest")
+        wait_for(lambda: not consumer.poll() and "group g skips to the end of t:0" in path.read_text(encoding="utf-8"), "the warning", 60)
 
 
 @case(seconds=180, needs=())

@@ -11,6 +11,7 @@
 #include "cli/output.h"
 #include "cli/terminal.h"
 #include "client/admin/access/enforcement.h"
+#include "client/admin/access/shared_grants.h"
 #include "kafka/wire/acl_host.h"
 #include "cli/names.h"
 
@@ -159,7 +160,11 @@ static int create(struct admin *a, const struct acl_rules *rules) {
     const char *exposure = status ? NULL : enforcement_check_rules(a, rules->v, rules->n);
     if (exposure) fprint_escaped(stderr, "warning: %s\n", exposure);
     if (status) return status;
-    for (int32_t i = 0; i < rules->n; i++) warn_if_for_nobody(&rules->v[i]);
+    for (int32_t i = 0; i < rules->n; i++) {
+        warn_if_for_nobody(&rules->v[i]);
+        const char *warning = shared_grant_warning(a, &rules->v[i]);
+        if (warning) fprintf(stderr, "warning: %s\n", warning);
+    }
 
     /* The rules about one resource follow each other. */
     cli_note(doubt);

@@ -231,6 +231,11 @@ static int parse_change(const char *text, config_change *k) {
 struct kstr config_resolve_units(struct admin *a, struct kstr name, struct kstr value) {
     const char *doubt = units_doubt(&a->arena, name, value);
     if (doubt) fprintf(stderr, "warning: %s\n", doubt);
+    if (kstr_is(name, "ottla.invalid.records") && kstr_is(value, "dead-letter"))
+        fputs("warning: producers will be told that invalid records were written. Those go to the topic with "
+              "the "
+              "suffix .dlq, where they stay if a transaction aborts, and can be repeated after a failure\n",
+              stderr);
     return units_resolve(&a->arena, name, value);
 }
 

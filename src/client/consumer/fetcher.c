@@ -189,6 +189,10 @@ static int16_t handle_cut(struct fetcher_poll *poll, struct position *at,
             stop_at_cut(poll, at, check);
             return 0;
         }
+        if (check->verdict == POSITION_UNKNOWN && poll->reset == OFFSET_LATEST)
+            LOG_LIMITED(LOG_WARN, "consumer",
+                        "group %s skips to the end of %.*s:%d, because it has auto.offset.reset=latest",
+                        poll->group, at->topic.len, at->topic.s, at->partition);
         if (check->verdict == POSITION_UNKNOWN || poll->reset == OFFSET_NONE) return KERR_OFFSET_OUT_OF_RANGE;
     }
 

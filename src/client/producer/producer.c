@@ -185,6 +185,8 @@ static void set_id(struct producer *p, int64_t id, int16_t epoch) {
     }
 }
 
+bool producer_is_idempotent(const struct producer *p) { return p->id != NO_PRODUCER_ID; }
+
 void producer_drop_id(struct producer *p) {
     set_id(p, NO_PRODUCER_ID, NO_PRODUCER_EPOCH);
     p->needs_id = true;

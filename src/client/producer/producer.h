@@ -77,6 +77,8 @@ struct producer *producer_of_client(struct client *client);
  * of every record, and returns the first error among them. A transactional producer writes only inside a
  * transaction. */
 int16_t producer_write(struct producer *p, const struct producer_write *write);
+/* Had it a producer id in its last write? Only one that allows duplicates may lack one. */
+bool producer_is_idempotent(const struct producer *p);
 /* The most that a record takes in a batch. */
 size_t producer_record_bytes(const struct producer_record *record);
 /* Does this error mean that the record itself is wrong, so that it will never be accepted? */

@@ -387,6 +387,8 @@ static int16_t step(struct attempt *t, bool *is_done) {
             SCHEMAS_TOPIC, 0, (long long)t->view.place.damaged_offset);
     int16_t code = check_topic(s);
     if (code) return code;
+    if (!t->view.place.at.chain.producer_id && t->view.place.at.end > 0)
+        schema_writer_warn_of_others(&s->writer);
     if (!t->view.place.at.chain.producer_id || t->losses >= LOSSES) return announce(t);
 
     int64_t min_id;

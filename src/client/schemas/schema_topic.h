@@ -47,6 +47,9 @@ int16_t schema_reader_catch_up(struct schema_reader *r);
 
 /* KERR_NON_EMPTY_GROUP: another kind of registry is running. */
 int16_t schema_writer_check_alone(struct schema_client *c);
+/* For when the topic's last batch is not a store's. Logs a registry that runs in a group of another name. It
+ * may have a topic of its own, so changes are not refused. */
+void schema_writer_warn_of_others(struct schema_client *c);
 /* The lowest id that no deleted record can have given, for a topic that exists. *may_be_too_low: the
  * cluster would not know of an earlier topic that was deleted. */
 int16_t schema_writer_find_min_id(struct schema_client *c, const struct schema_place *place, int64_t *min_id,

@@ -6,13 +6,19 @@
 
 #include "api/describe_causes.h"
 #include "api/describe_groups.h"
+#include "api/list_groups.h"
 #include "base/err.h"
+#include "base/log.h"
+#include "client/admin/groups/groups.h"
 #include "client/admin/send.h"
 #include "client/schemas/schema_topic.h"
 #include "data/subjects/records.h"
 #include "kafka/wire/kerr.h"
 
 #define OTHER_REGISTRY "schema-registry" /* the group in which Confluent's and Karapace elect their writer */
+#define OTHER_REGISTRY_PROTOCOL "sr"     /* the protocol type of that group, whatever its name */
+
+enum { GROUP_LIST_MAX = 64 << 20 };
 
 /* ---- other registries ---- */
 
@@ -54,6 +60,25 @@ int16_t schema_writer_check_alone(struct schema_client *c) {
                      "Another registry still writes " SCHEMAS_TOPIC " (the group " OTHER_REGISTRY
                      " has members), so this one only "
                      "follows it. Send the change to that one, or stop it");
+}
+
+void schema_writer_warn_of_others(struct schema_client *c) {
+    struct admin quiet = {
+        .client = c->admin.client, .timeout_ms = c->admin.timeout_ms, .fail = admin_ignore_failure};
+    arena_init(&quiet.arena, GROUP_LIST_MAX);
+    struct list_groups_response_listed_group *groups;
+    int32_t n;
+    if (group_ask_list(&quiet, &groups, &n)) n = 0;
+
+    for (int32_t i = 0; i < n; i++)
+        if (kstr_is(groups[i].protocol_type, OTHER_REGISTRY_PROTOCOL) &&
+            !kstr_is(groups[i].group_state, "Empty"))
+            LOG_WARN(
+                "schemas",
+                "another registry runs in the group %.*s, and another program has written to " SCHEMAS_TOPIC
+                ". If it is that registry, stop it: the two can give one id to different schemas",
+                groups[i].group_id.len, groups[i].group_id.s);
+    arena_free(&quiet.arena);
 }
 
 /* ---- ids that deleted records have given ---- */

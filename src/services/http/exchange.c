@@ -8,9 +8,11 @@
 #include "base/hashmap.h"
 #include "base/http/framing.h"
 #include "base/io/clock.h"
+#include "base/io/net/connect.h"
 #include "base/io/net/socket.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/prefix.h"
 #include "client/admin/pool.h"
 #include "services/http/clusters.h"
 #include "services/http/iceberg.h"
@@ -250,6 +252,29 @@ static void find_client(struct exchange *x) {
                  x->peer.host, x->proxy.settings->address_header);
 }
 
+/* A listener's address does not show these two, because a proxy may publish it, or end TLS before it. */
+static void warn_of_exposure(struct exchange *x) {
+    const struct web_request *q = &x->q;
+    if (!q->users) return;
+
+    bool logs_in = web_users_log_in(q->users), is_proxied = x->proxy.has_address || x->proxy.host.len > 0;
+    if (!logs_in && is_proxied && !atomic_exchange(&x->all->has_warned_of_open_proxy, true))
+        LOG_WARN("web",
+                 "no login is required, so anyone whom the proxy at %s lets in has all the rights of this "
+                 "process; `ottla secure` gives a cluster logins",
+                 x->peer.host);
+
+    bool is_https = q->secure || x->base.is_https || (q->origin && str_begins_with(q->origin, "https:"));
+    bool may_have_password = logs_in && (q->authorization || q->method == WEB_POST);
+    if (may_have_password && !is_https && !connect_is_loopback(q->client) &&
+        !atomic_exchange(&x->all->has_warned_of_plain_login, true))
+        LOG_WARN(
+            "web",
+            "%s logs in over plain HTTP, so anyone who can read that traffic gets its password. Serve HTTPS "
+            "with --certificate, or let your proxy end TLS and send X-Forwarded-Proto",
+            q->client);
+}
+
 /* After x->host was read. */
 static void find_base(struct exchange *x) {
     struct web_url asked;
@@ -385,6 +410,7 @@ static bool admit_header(struct exchange *x) {
     if (!web_choose_cluster(q, &x->base, x->path_ends_with_slash)) return false;
     if (x->all->site.answer_file(q, header(x, "Accept-Encoding"), header(x, "If-None-Match"))) return false;
     if (!find_route(x)) return false;
+    warn_of_exposure(x);
     if (route_makes_changes(x->route) && !web_may_change(q)) return false;
 
     /* pyiceberg sends this when it has been given no login. */

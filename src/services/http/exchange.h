@@ -34,6 +34,7 @@ struct exchanges {
     struct duplexes *duplexes;
     struct guard guard;
     atomic_bool has_warned_of_proxy, has_warned_of_name, has_warned_of_rebinding; /* each is logged once */
+    atomic_bool has_warned_of_open_proxy, has_warned_of_plain_login;
     struct holders holders;
     struct bodies bodies;
     size_t large_body_max;

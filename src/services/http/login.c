@@ -7,10 +7,15 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/secret.h"
+#include "client/admin/access/acls.h"
+#include "client/admin/access/hidden.h"
+#include "client/admin/pool.h"
+#include "kafka/wire/kerr.h"
 #include "services/host/host.h"
 #include "services/http/iceberg.h"
 
 enum { WHY_MAX = 2000, COOKIE_NAME = 24 + WEB_CLUSTER_NAME_MAX, UNTIL_BROWSER_CLOSES = -1 };
+enum { ACL_ANSWER_MAX = 16 << 20 };
 
 /* ---- cookies ---- */
 
@@ -337,6 +342,28 @@ static int log_in_by_code(struct web_request *q, const char *state, const char *
     return web_users_by_grant(q->users, grant, user, why);
 }
 
+/* Only a user can ask the cluster that, so it cannot be found out at the start. */
+static void warn_if_no_acls(struct web_request *q, struct web_user *user) {
+    struct admin admin = {.client = client_pool_take(web_user_pool(user, q->service)),
+                          .timeout_ms = q->admin.timeout_ms,
+                          .fail = admin_ignore_failure};
+    arena_init(&admin.arena, ACL_ANSWER_MAX);
+    client_set_probing(admin.client, true);
+
+    struct acl_rule *rules, filter = ACL_EVERY_RULE;
+    int32_t n;
+    filter.type = ACL_CLUSTER;
+    if (!hidden_on_cluster(&admin, ACL_DESCRIBE) &&
+        acl_try(&admin, &filter, &rules, &n) == KERR_SECURITY_DISABLED)
+        LOG_LIMITED(
+            LOG_WARN, "web",
+            "the cluster has no ACLs, so anyone who can log in at the identity provider has full access. "
+            "Set authorizer.class.name, and restrict the application at the provider");
+
+    web_user_return(q->users, user, q->service, admin.client);
+    arena_free(&admin.arena);
+}
+
 /* PUT {"state":…,"code":…} */
 void web_finish_oidc(struct web_request *q) {
     struct kstr state = KSTR(""), code = KSTR("");
@@ -348,9 +375,11 @@ void web_finish_oidc(struct web_request *q) {
     struct strbuf why;
     strbuf_init(&why, WHY_MAX);
     int err = log_in_by_code(q, state.s, code.s, &user, &why);
-    if (err)
+    if (err) {
         reject_oidc(q, err, &why);
-    else
+    } else {
+        warn_if_no_acls(q, user);
         begin_session(q, user);
+    }
     strbuf_free(&why);
 }

@@ -146,6 +146,13 @@ void web_add_header(struct web_request *q, const char *name, const char *value) 
     q->headers[i] = (struct web_header){name, value};
 }
 
+void web_warn(struct web_request *q, const char *text) {
+    static const char name[] = "Ottla-Warning";
+    for (int i = 0; i < WEB_HEADERS && q->headers[i].name; i++)
+        if (q->headers[i].name == name) return;
+    web_add_header(q, name, text);
+}
+
 /* ---- the budget ---- */
 
 void web_give_back(struct web_request *q, size_t bytes) {

@@ -135,5 +135,8 @@ bool web_member_list(struct web_request *q, const struct jvalue *object, const c
 /* q->base, for the URLs in an answer: "https://example.com/kafka". It is in the request's arena. */
 const char *web_base_url(struct web_request *q);
 void web_add_header(struct web_request *q, const char *name, const char *value);
+/* The request succeeds, but its sender should know this. The text is static, and goes into the header
+ * Ottla-Warning; only the first one counts. A streamed answer has sent its headers already. */
+void web_warn(struct web_request *q, const char *text);
 
 #endif

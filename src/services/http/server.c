@@ -12,6 +12,7 @@
 #include "base/io/net/socket.h"
 #include "base/io/process/descriptors.h"
 #include "base/io/process/machine.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "services/host/certificate.h"
 #include "services/http/exchange.h"
@@ -131,7 +132,7 @@ static int bind_listeners(struct web_server *server, const struct web_server_opt
 
 int web_server_check_access(const struct web_server *server, const struct service_host *host,
                             struct strbuf *error) {
-    if (host->settings.is_open_to_all || web_users_log_in(host->users)) return 0;
+    if (web_users_log_in(host->users)) return 0;
 
     /* Whoever opens one cluster to all has not decided that for the others. */
     const char *how = host->cluster_name ? "give it a file with " CONFIG_REST "open.to.all=true"
@@ -139,6 +140,14 @@ int web_server_check_access(const struct web_server *server, const struct servic
     for (int i = 0; i < server->listeners_n; i++) {
         if (connect_is_loopback(server->listeners[i].host)) continue;
 
+        if (host->settings.is_open_to_all) {
+            LOG_WARN("web",
+                     "no login is required, so anyone who can reach port %d has all the rights of this "
+                     "process in %s%s; `ottla secure` gives a cluster logins",
+                     server->listeners[i].port, host->cluster_name ? "the cluster " : "its cluster",
+                     host->cluster_name ?: "");
+            return 0;
+        }
         strbuf_addf(error,
                     "no login is required, so anyone who can reach port %d could change the cluster; "
                     "listen on 127.0.0.1, or %s",

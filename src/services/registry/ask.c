@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "data/subjects/association.h"
 #include "data/subjects/records.h"
 #include "data/subjects/settings.h"
@@ -28,6 +29,11 @@ bool ask_begin(struct ask *k, struct web_request *q) {
     struct schema_store *store = web_registry_store(q, &k->failure);
     k->snapshot = store ? schema_store_read(store, &k->failure) : NULL;
     if (k->failure.code) k->remembers_ms = UNREACHABLE_MS;
+    if (k->failure.code && k->snapshot)
+        LOG_LIMITED(
+            LOG_WARN, "schemas",
+            "_schemas is unavailable, so reads are allowed by the rights of the last hour, including those "
+            "that were revoked meanwhile");
     if (k->snapshot && k->failure.code != REGISTRY_STORE_FAILED) return true;
     return registry_refuse(&k->answer, (enum registry_code)k->failure.code, "%s", k->failure.message);
 }

@@ -5,6 +5,7 @@
 
 #include "base/base64.h"
 #include "base/err.h"
+#include "base/log.h"
 #include "data/subjects/subject.h"
 #include "services/http/lenient.h"
 
@@ -135,6 +136,22 @@ int web_schema_for(struct web_request *q, struct kstr topic, bool is_key,
 
 /* ---- to bytes ---- */
 
+/* Confluent's proxy drops the fields that an Avro record lacks. *why is the error of the strict attempt,
+ * which names such a field. */
+static int encode_known_fields(struct web_request *q, const struct web_schema *s, struct schema_data data,
+                               struct strbuf *out, struct schema_problem *why) {
+    struct schema_problem strict = *why;
+    data.skips_unknown = true;
+    strbuf_reset(out);
+    int err = schema_codec_encode(s->parsed, s->version->id, &data, out, why);
+    if (err) return err;
+
+    web_warn(q, "fields that the Avro schema lacks were dropped; register a schema that has them");
+    LOG_LIMITED(LOG_WARN, "web", "a record from %s has lost the fields that schema %d lacks: %s", q->client,
+                s->version->id, strict.text);
+    return 0;
+}
+
 static int encode_by_schema(struct web_request *q, const struct web_choice *choice, struct kstr source,
                             uint32_t offset, struct strbuf *out, struct schema_problem *why) {
     const struct web_schema *s = &choice->schema;
@@ -143,9 +160,10 @@ static int encode_by_schema(struct web_request *q, const struct web_choice *choi
     jvalue_print_source(source, offset, &json);
     if (json.len) lenient_replace_surrogates(json.s, json.len);
 
-    struct schema_data data = {&choice->message, (const uint8_t *)strbuf_str(&json), json.len,
-                               .skips_unknown = q->is_lenient};
+    struct schema_data data = {&choice->message, (const uint8_t *)strbuf_str(&json), json.len};
     int err = schema_codec_encode(s->parsed, s->version->id, &data, out, why);
+    if (err && q->is_lenient && s->parsed->type == SCHEMA_AVRO)
+        err = encode_known_fields(q, s, data, out, why);
     strbuf_free(&json);
     if (!err) return 0;
     return refuse(why, SERDE_BAD_REQUEST, "the data does not fit schema %d: %s", s->version->id, why->text);

@@ -182,6 +182,8 @@ async function replayForged(page) {
   await go(page, "#/topics/bills.DLT/messages", "bills.DLT");
   await press(page, "Replay dead letters");
   await button(page, "Replay 1 record to bills").waitFor();
+  await sees(page, "Every consumer of the original topic gets the records.");
+  await sees(page, "Tick only the topics that you expect");
   await judgeLooks(page, "a replay to several topics");
 
   await page.getByLabel("payouts: 1 record").check();
@@ -198,6 +200,7 @@ async function replayForged(page) {
   await page.getByLabel("Only those not yet replayed").uncheck();
   await press(page, "Preview");
   await button(page, "Replay 1 record to bills").waitFor();
+  await sees(page, "Letters that were replayed before are written again");
 }
 
 async function previewCopy(page, from, to) {
@@ -226,6 +229,16 @@ async function copyWithTrouble(page) {
   await sees(page, "Wrote 5 of 5 records");
 
   await previewCopy(page, "mixed", "stopped");
+  await page.route("**/copy?*", async (route) => {
+    const preview = await route.fetch({ postData: { ...route.request().postDataJSON(), execute: false } }), answer = await preview.json();
+    answer.failed = [{ partition: 0, first: "0", last: "0", records: 1, topic: "stopped", in_doubt: true, message: "no answer" }];
+    await route.fulfill({ json: answer });
+  }, { times: 1 });
+  await press(page, "Copy 5 records");
+  await sees(page, "Perhaps written, so a retry may write them twice");
+  await press(page, "Close");
+
+  await previewCopy(page, "mixed", "stopped");
   await page.route("**/copy?*", (route) => route.fulfill({ status: 503, body: "upstream reset" }));
   await press(page, "Copy 5 records");
   await sees(page, "some of these may be written");
@@ -244,6 +257,22 @@ tell({
     await page.getByRole("dialog").getByLabel("Records").selectOption("Only the 3 on this page");
     const [file] = await Promise.all([page.waitForEvent("download"), press(page, "Export")]);
     await file.saveAs(exportPath);
+  },
+
+  async warnings(page) {
+    for (const [topic, format, words] of [["ids", "Decoded CSV", "which spreadsheets round"], ["large", "Raw CSV", "1 record is cut at 1 MiB"]]) {
+      await go(page, `#/topics/${topic}/messages`, topic);
+      await sees(page, /^1 record; \d+ read$/);
+      await press(page, format);
+      await sees(page, words);
+    }
+
+    await page.route("**/api/topics*", async (route) => {
+      const response = await route.fetch();
+      await route.fulfill({ response, headers: { ...response.headers(), "Ottla-Warning": "a word from the server" } });
+    });
+    await go(page, "#/topics", "Topics");
+    await page.getByText("Warning: a word from the server.").first().waitFor();
   },
 
   async replay(page) {

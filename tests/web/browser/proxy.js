@@ -28,6 +28,8 @@ tell({
       await page.goto(`${url}/#/topics/t/messages?live=true`);
       await page.getByLabel("Name").fill("alice");
       await page.getByLabel("Password").fill("secret");
+      const isWarned = (await page.getByText("This page does not use HTTPS").count()) > 0;
+      check(isWarned === /^http:\/\/[^/]*\.test\b/.test(url), `a warning of plain HTTP at ${url}: ${isWarned}`);
       await page.keyboard.press("Enter");
       await page.getByText("Waiting for new records").waitFor();
       await checkCookie(page, `${url}/`);

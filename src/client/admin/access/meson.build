@@ -1,1 +1,1 @@
-sources += files('acl_answer.c', 'acls.c', 'audit.c', 'enforcement.c', 'hidden.c', 'users.c')
+sources += files('acl_answer.c', 'acls.c', 'audit.c', 'enforcement.c', 'hidden.c', 'shared_grants.c', 'users.c')

@@ -279,6 +279,9 @@ static struct api_error validate(struct edit *e, bool creating) {
     if (!api_failed(err) && e->type == CONFIG_GROUP)
         err = letter_rights_check(e->c->image, e->x, e->before,
                                   &(struct config_set){.entries = e->after, .n = e->after_n});
+    if (!api_failed(err) && e->type == CONFIG_TOPIC)
+        letter_rights_warn(e->x, kstr_of(e->resource), e->before,
+                           &(struct config_set){.entries = e->after, .n = e->after_n});
     return err;
 }
 

@@ -1,3 +1,4 @@
+#include "base/log.h"
 #include "node/cluster/controller/letter_rights.h"
 
 #include <string.h>
@@ -47,4 +48,22 @@ struct api_error letter_rights_check(const struct image *image, const struct con
                               "group reads. To switch that on, or to change their topic meanwhile, you need "
                               "Read on all topics or Alter "
                               "on the cluster. Ask an administrator to make this change."};
+}
+
+static bool diverts_invalid_records(const struct config_set *set) {
+    return strstr(config_set_get(set, "ottla.invalid.records") ?: "", "dead-letter");
+}
+
+void letter_rights_warn(const struct controller_context *x, struct kstr topic,
+                        const struct config_set *before, const struct config_set *after) {
+    if (!diverts_invalid_records(after) || diverts_invalid_records(before)) return;
+
+    const char *letters = arena_printf(x->arena, "%.*s.dlq", topic.len, topic.s);
+    if (!letters || context_may_quietly(x, ACL_WRITE, ACL_TOPIC, kstr_of(letters))) return;
+    LOG_LIMITED(
+        LOG_WARN, "controller",
+        "%.*s:%.*s may not write to %s, but asks for the invalid records of %.*s to go there. Brokers "
+        "create and write that topic with their own rights, so use its name for nothing else",
+        x->sender_type.len, x->sender_type.s, x->sender_name.len, x->sender_name.s, letters, topic.len,
+        topic.s);
 }

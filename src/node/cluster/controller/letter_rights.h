@@ -10,5 +10,9 @@
 /* For a valid change of a group's configuration; `before` may be NULL. On the controller's thread. */
 struct api_error letter_rights_check(const struct image *image, const struct controller_context *x,
                                      const struct config_set *before, const struct config_set *after);
+/* The same for a topic's configuration. Brokers also write its invalid records to TOPIC.dlq with their own
+ * rights. A user who has rights only on the topic may well want that, so it is logged, and not refused. */
+void letter_rights_warn(const struct controller_context *x, struct kstr topic,
+                        const struct config_set *before, const struct config_set *after);
 
 #endif

@@ -86,6 +86,7 @@ struct copy {
     struct destination *destinations;
     int skipped[SKIPS];
     struct replayed replayed;
+    int repeated;                      /* letters that another replay has written at the same time */
     const char *unproven;              /* why some written letters cannot be recorded as replayed, or NULL */
     struct replayed_range *confirmed;  /* has room for each item */
     const struct held_back *held_back; /* by open transactions, when `before` was fixed; or NULL */
@@ -462,6 +463,16 @@ static int64_t known_log_start(const void *ctx, int32_t partition) {
     return span.first < span.end ? span.first : 0; /* nor does a partition that was left out */
 }
 
+static void count_repeated(struct copy *copy) {
+    struct replayed others;
+    replayed_load_others(&others, &copy->replayed);
+
+    for (const struct item *item = copy->items; item < copy->items + copy->items_n; item++)
+        if (item->destination && item->destination->is_stored[item->index])
+            copy->repeated +=
+                replayed_has(&others, range_of(item)) && !replayed_has(&copy->replayed, range_of(item));
+}
+
 static void save_replayed(struct copy *copy) {
     for (struct destination *to = copy->destinations; to; to = to->next) find_stored(copy, to);
 
@@ -470,6 +481,7 @@ static void save_replayed(struct copy *copy) {
         if (item->destination && item->destination->is_stored[item->index])
             copy->confirmed[n++] = range_of(item);
     replayed_save(&copy->replayed, copy->confirmed, n, known_log_start, copy);
+    if (n) count_repeated(copy);
 }
 
 /* ---- the answer ---- */
@@ -536,6 +548,7 @@ static void add_answer(struct json *j, const struct copy *copy) {
     json_int(j, "no_origin", copy->skipped[SKIP_NO_ORIGIN]);
     json_int(j, "no_content", copy->skipped[SKIP_NO_CONTENT]);
     json_int(j, "replayed", copy->skipped[SKIP_REPLAYED]);
+    json_int(j, "repeated", copy->repeated);
     json_int(j, "returned", copy->skipped[SKIP_RETURNED]);
     json_int(j, "other_topics", copy->skipped[SKIP_OTHER_TOPIC]);
     json_bool(j, "damaged", search_report(copy->search).unreadable);

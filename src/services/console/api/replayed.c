@@ -1,6 +1,7 @@
 #include "services/console/api/replayed.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "base/io/clock.h"
 #include "base/log.h"
@@ -74,7 +75,8 @@ static int keep_live_records(const struct replayed *replayed, struct state_recor
         bool is_deleted = false;
         for (next = i; next < n && !strcmp(records[next].key, records[i].key); next++)
             is_deleted |= !records[next].value;
-        if (!is_deleted && is_of_topic(replayed, records[i].key)) records[kept++] = records[i];
+        bool is_own = strstr(records[i].key, replayed->signature);
+        if (!is_deleted && !is_own && is_of_topic(replayed, records[i].key)) records[kept++] = records[i];
     }
     return kept;
 }
@@ -108,6 +110,7 @@ static const char *read_ranges(struct replayed *replayed, bool *has_topic) {
 void replayed_load(struct replayed *out, struct web_request *q, const struct uuid *topic_id) {
     *out = (struct replayed){&q->admin};
     uuid_format(topic_id, out->topic_id);
+    snprintf(out->signature, sizeof out->signature, "/%016" PRIx64, clock_entropy());
     if (uuid_is_zero(topic_id)) {
         out->unreadable = out->unwritable = "that needs topic ids, which Kafka has from 2.8 on";
         return;
@@ -183,8 +186,9 @@ static int format_record(struct replayed *replayed, const struct replayed_range 
         if (ranges[taken].newest_ms > newest_ms) newest_ms = ranges[taken].newest_ms;
     }
 
-    out->key = arena_printf(arena, "%s/%d/%d/%" PRId64 "/%" PRId64, replayed->topic_id, ranges->partition,
-                            ranges->leader_epoch, ranges->first, clock_wall_ms());
+    out->key =
+        arena_printf(arena, "%s/%d/%d/%" PRId64 "/%" PRId64 "%s", replayed->topic_id, ranges->partition,
+                     ranges->leader_epoch, ranges->first, clock_wall_ms(), replayed->signature);
     out->value = arena_printf(arena, "%" PRId64 "%s", newest_ms, strbuf_str(&offsets));
     bool is_complete = out->key && out->value && strbuf_ok(&offsets);
     strbuf_free(&offsets);
@@ -233,6 +237,14 @@ void replayed_save(struct replayed *replayed, struct replayed_range *letters, in
             tombstones[tombstones_n++] = (struct state_record){range->key};
     }
     if (tombstones_n) (void)save_records(replayed, tombstones, tombstones_n, 0);
+}
+
+void replayed_load_others(struct replayed *out, const struct replayed *own) {
+    *out = *own;
+    out->ranges_n = 0;
+
+    bool has_topic;
+    if (!own->unreadable) out->unreadable = read_ranges(out, &has_topic);
 }
 
 /* ---- the route ---- */

@@ -29,6 +29,7 @@ struct replayed_range {
 struct replayed {
     struct admin *admin;
     char topic_id[UUID_TEXT];
+    char signature[20];            /* random; the keys of the records that it saves end with it */
     struct replayed_range *ranges; /* by partition and first offset */
     int ranges_n;
 
@@ -47,5 +48,8 @@ bool replayed_has(const struct replayed *replayed, struct replayed_range letter)
  * answer. log_start: gives a partition's first offset, or less; what lies before that is forgotten. */
 void replayed_save(struct replayed *replayed, struct replayed_range *letters, int n,
                    int64_t (*log_start)(const void *ctx, int32_t partition), const void *ctx);
+/* Reads again, but leaves out what `own` has saved. Of two replays that write a letter at once, at least the
+ * one that saves later finds it here. */
+void replayed_load_others(struct replayed *out, const struct replayed *own);
 
 #endif

@@ -53,6 +53,7 @@ class Run {
   noOrigin = 0;
   noContent = 0;
   replayed = 0;
+  repeated = 0;
   returned = 0;
   otherTopics = 0;
   isDamaged = false;
@@ -95,6 +96,7 @@ class Run {
     this.noOrigin += answer.no_origin;
     this.noContent += answer.no_content;
     this.replayed += answer.replayed;
+    this.repeated += answer.repeated;
     this.returned += answer.returned;
     this.otherTopics += answer.other_topics;
     this.isDamaged ||= answer.damaged;
@@ -244,6 +246,7 @@ class CopyDialog {
     const warnings = [
       run.replaysUnknown && `Some of these may have been replayed before. That cannot be checked: ${run.replaysUnknown}.`,
       run.notRecorded && `This replay will not be recorded, so a later one would write these records again: ${run.notRecorded}.`,
+      this.verb === "Replay" && run.options.include_replayed && "Letters that were replayed before are written again, even if you also replay their copies that failed again.",
       run.returned && `Left out: ${count(run.returned, "record")} that failed again after an earlier replay.`,
       run.noOrigin && `Left out: ${count(run.noOrigin, "record")} without a header that names the original topic.`,
       run.noContent && `Left out: ${count(run.noContent, "dead letter")} without a copy of the record. Its headers say where the record is.`,
@@ -282,9 +285,14 @@ class CopyDialog {
     this.#offerNextStep(run, isUnknown);
 
     if (this.box.open) return;
-    if (!run.pending.length && !run.failed.length && !this.#caveats.length && !run.notRecorded) return note(this.#output.firstChild.textContent);
+    if (!run.pending.length && !run.failed.length && !this.#hasRemarks(run) && !run.notRecorded) return note(this.#output.firstChild.textContent);
     document.body.append(this.box); // it was closed half-way, and the user must learn how far it came
     this.box.showModal();
+  }
+
+  /** @param {Run} run */
+  #hasRemarks(run) {
+    return this.#caveats.length > 0 || run.repeated > 0;
   }
 
   /**
@@ -310,7 +318,7 @@ class CopyDialog {
    * @param {boolean} isUnknown whether that request may have written something
    */
   #describe(run, error, isUnknown) {
-    const written = sum(run.topics, "written"), isComplete = written === this.#expected && !run.pending.length && !this.#caveats.length;
+    const written = sum(run.topics, "written"), isComplete = written === this.#expected && !run.pending.length && !this.#hasRemarks(run);
     const overtaken = Math.max(run.replayed - this.#replayedBefore, 0);
     const vanished = run.pending.length ? 0 : this.#expected - written - overtaken - sum(run.failed, "records");
     const failures = (isInDoubt) => run.failed.filter((f) => f.in_doubt === isInDoubt)
@@ -323,6 +331,7 @@ class CopyDialog {
       error && h("p", { class: "note error" }, error.message),
       written > 0 && run.notRecorded && h("p", { class: "note warning" }, `This replay could not be recorded, so a later one may write these records again: ${run.notRecorded}.`),
       overtaken > 0 && h("p", { class: "note warning" }, `Left out: ${count(overtaken, "record")} that another replay has written since the preview.`),
+      run.repeated > 0 && h("p", { class: "note warning" }, `${count(run.repeated, "record was", "records were")} written twice, because another replay ran at the same time.`),
       vanished > 0 && h("p", { class: "note warning" }, `${count(vanished, "record")} of the preview could no longer be read from ${this.topic}.`),
       run.otherTopics > 0 && h("p", { class: "note warning" }, `Left out: ${count(run.otherTopics, "record")} for other topics.`),
       listing("Not written", failures(false)),

@@ -94,6 +94,7 @@ export async function showLogin(parent, loggedIn) {
   // A browser keeps passwords by host name, so it would fill in one cluster's for another.
   const password = clusters.length ? "new-password" : "current-password";
   const form = h("form", { class: "card login" }, h("h1", {}, `Log in to ${currentCluster()?.name ?? "Kafka"}`), trouble,
+    !isSecureContext && h("p", { class: "note warning" }, "This page does not use HTTPS, so anyone who can read the network's traffic can steal your login."),
     home && h("p", {}, h("button", { type: "button", class: "main", onclick: () => beginSingleSignOn(home).catch(report) }, "Log in with single sign-on")),
     methods.password && [
       h("p", { class: "quiet" }, `${home ? "Or use" : "Use"} your Kafka user name and password. You see what your ACLs allow.`),

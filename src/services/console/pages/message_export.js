@@ -39,6 +39,11 @@ function omissions({ damaged, missing, unconfirmed, held_back: heldBack }) {
  */
 const cutWarnings = ({ cut }) => (cut ? [`${count(cut, "record is", "records are")} cut at 1 MiB. ottla consume writes records of any size.`] : []);
 
+/** @param {ExportFile} file */
+function warnOfLongNumbers({ hasLongNumbers }) {
+  if (hasLongNumbers) note("The file has numbers of more than 15 digits, which spreadsheets round. Load such columns as text.", "warning");
+}
+
 /**
  * @typedef {Object} Export
  * @property {string} topic
@@ -52,6 +57,7 @@ export function exportPage({ topic, format, columns, records }) {
   const file = new ExportFile(topic, format, columns);
   for (const record of records) file.add(record);
   file.save();
+  warnOfLongNumbers(file);
   for (const warning of cutWarnings(file)) note(warning, "warning");
 }
 
@@ -83,6 +89,7 @@ export function exportSearch(what, label, query) {
     }
 
     file.save();
+    warnOfLongNumbers(file);
     const warnings = [...new Set(leftOut), ...cutWarnings(file)], result = `Exported ${count(file.count, "record")}`;
     if (warnings.length) dialog("The export is incomplete", "Close", [h("p", {}, `${result}.`), warnings.map((text) => h("p", { class: "note warning" }, text))], () => true);
     else note(result);

@@ -71,10 +71,14 @@ function decodedRow(r, fields) {
 
 const CHUNK_RECORDS = 5000, CHUNK_CHARACTERS = 32 << 20;
 
+/** Spreadsheets keep 15 digits. An id loses its meaning by that, while a fraction only loses precision. */
+const isLongNumber = (/** @type {unknown} */ cell) => /^-?[1-9]\d{15,}$/.test(String(cell));
+
 /** A file that grows by records. It is kept in blobs, which a browser can move to its disk. */
 export class ExportFile {
   count = 0;
   cut = 0; // records of which it has only the beginning
+  hasLongNumbers = false; // a cell is a number that a spreadsheet would round
   #blobs = [];
   #chunk = [];
   #chunkCharacters = 0;
@@ -113,10 +117,10 @@ export class ExportFile {
   /** @param {import("./message_fields.js").KafkaRecord} record */
   #line(record) {
     if (this.format === "json") return jsonLine(this.topic, record);
-    if (this.format === "csv") return `\r\n${csvText([csvRow(record)])}`;
 
-    const row = decodedRow(record, this.fields);
-    return `\r\n${csvText([row], row.map(() => true))}`;
+    const isDecoded = this.format === "decoded", row = isDecoded ? decodedRow(record, this.fields) : csvRow(record);
+    this.hasLongNumbers ||= row.some(isLongNumber);
+    return `\r\n${csvText([row], row.map(() => isDecoded))}`;
   }
 
   save() {

@@ -100,7 +100,11 @@ const headers = { "X-Requested-With": "console", "Ottla-Path": location.pathname
  * @param {string} path
  * @param {RequestInit} options
  */
-export const fetchRoute = (path, options) => fetch(`.${path}`, { ...options, headers, referrerPolicy: "same-origin" });
+export async function fetchRoute(path, options) {
+  const answer = await fetch(`.${path}`, { ...options, headers, referrerPolicy: "same-origin" });
+  if (answer.headers.has("Ottla-Warning")) note(`Warning: ${answer.headers.get("Ottla-Warning")}.`, "warning");
+  return answer;
+}
 
 /** Asks the web process; gives the answer, or throws Refused with the reason. */
 export async function request(path, method = "GET", body = undefined, signal = undefined) {
@@ -265,7 +269,7 @@ export function indent(text) {
 export function note(text, kind = "") {
   const e = h("div", { class: `note ${kind}`, onclick: () => e.remove() }, text);
   document.getElementById("notes").append(e);
-  setTimeout(() => e.remove(), kind === "error" ? 15000 : 6000);
+  setTimeout(() => e.remove(), kind === "error" || kind === "warning" ? 15000 : 6000);
 }
 
 /** Runs an action of the reader; what fails is said. */

@@ -1,6 +1,7 @@
 /* The routes of a consumer instance, except for reading: its subscription or assignment, its positions, and
  * its group's offsets. */
 #include "base/hashmap.h"
+#include "base/log.h"
 #include "client/consumer/assignor.h"
 #include "kafka/wire/kerr.h"
 #include "services/http/lenient.h"
@@ -318,6 +319,15 @@ static bool is_about_membership(int16_t code) {
            code == KERR_UNKNOWN_MEMBER_ID || code == KERR_STALE_MEMBER_EPOCH;
 }
 
+/* Without the client's metadata, that place would say from which history of the log the group has read. */
+static void warn_of_own_metadata(struct web_request *q, const struct instance *in) {
+    static const char warning[] =
+        "a commit with metadata of its own cannot say which log was read, so after a "
+        "disk is restored a new instance may skip records; commit without metadata";
+    web_warn(q, warning);
+    LOG_LIMITED(LOG_WARN, "web", "group %s: %s", in->group, warning);
+}
+
 /* A list names the last records that the client has dealt with, so the offsets after them are committed. */
 static int16_t commit_list(struct web_request *q, struct instance *in, struct position *v, int32_t n) {
     struct committer who = consumer_committer(&in->consumer);
@@ -333,6 +343,7 @@ static int16_t commit_list(struct web_request *q, struct instance *in, struct po
         struct position *own =
             positions_find(in->consumer.positions.v, in->consumer.positions.n, v[i].topic, v[i].partition);
         if (own) own->committed = v[i].offset;
+        if (v[i].metadata.len > 0) warn_of_own_metadata(q, in);
     }
     return code;
 }

@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "client/admin/access/enforcement.h"
 #include "client/admin/groups/groups.h"
 #include "client/consumer/member.h"
 #include "client/security.h"
@@ -33,7 +34,7 @@ struct web_peers {
     uint64_t id, kind;
     char machine[MACHINE_NAME];
     struct mutex lock; /* protects the fields below */
-    bool has_tried_login, has_tried_tls;
+    bool has_tried_login, has_tried_tls, has_checked_brokers;
     struct login login; /* user NULL: it has none of its own */
     struct member *member;
     struct http_client *http;
@@ -212,6 +213,23 @@ static bool ask_group(struct web_peers *peers, struct admin *a, struct web_peer_
     return true;
 }
 
+/* ottla's brokers let only a rule that names the group cover it. */
+static void warn_if_wildcards_count(struct web_peers *peers, struct admin *a) {
+    mutex_lock(&peers->lock);
+    bool is_due = !peers->has_checked_brokers;
+    peers->has_checked_brokers = true;
+    mutex_unlock(&peers->lock);
+    if (!is_due || !web_users_log_in(peers->o.users)) return;
+
+    struct enforcement e = enforcement_ask(a);
+    int32_t lenient = e.kafka >= 0 ? e.kafka : e.older;
+    if (lenient >= 0)
+        LOG_WARN("web",
+                 "%s, so a user with Read on all groups can remove or impersonate a REST server in the "
+                 "group " WEB_PEERS_GROUP "; list the servers in " CONFIG_REST "peers",
+                 enforcement_name_broker(a, &e, lenient));
+}
+
 static void list_peers(const char *peers, struct web_peer_list *list) {
     for (const char *p = peers; list->n < WEB_PEERS_MAX && *(p += strspn(p, ", \t")); p += strcspn(p, ", \t"))
         snprintf(list->urls[list->n++], WEB_PEER_URL, "%.*s", (int)strcspn(p, ", \t"), p);
@@ -229,6 +247,7 @@ bool web_peers_ask(struct web_peers *peers, struct web_peer_list *list) {
     if (asks) {
         login_borrow(peers->login, &a);
         is_reported = ask_group(peers, &a, list);
+        if (is_reported) warn_if_wildcards_count(peers, &a);
     }
     mutex_lock(&peers->lock);
     if (asks && peers->member) member_look(peers->member, 0, &a.arena, &view);

@@ -3,6 +3,7 @@
 #include "api/delete_acls.h"
 #include "api/describe_acls.h"
 #include "client/admin/access/enforcement.h"
+#include "client/admin/access/shared_grants.h"
 #include "kafka/wire/acl_host.h"
 #include "kafka/wire/kerr.h"
 #include "services/http/lenient.h"
@@ -127,6 +128,21 @@ static bool check_hosts(struct web_request *q, const struct create_acls_request 
     return true;
 }
 
+static void warn_of_shared_grants(struct web_request *q, const struct create_acls_request *request) {
+    struct admin *a = &q->admin;
+    for (int32_t i = 0; i < request->creations_n; i++) {
+        const struct create_acls_request_acl_creation *added = &request->creations[i];
+        const char *warning =
+            shared_grant_warning(a, &(struct acl_rule){.type = added->resource_type,
+                                                       .pattern = added->resource_pattern_type,
+                                                       .operation = added->operation,
+                                                       .permission = added->permission_type,
+                                                       .resource = admin_cstr(a, added->resource_name),
+                                                       .principal = admin_cstr(a, added->principal)});
+        if (warning) web_warn(q, warning);
+    }
+}
+
 static void create(struct web_request *q, const struct jvalue *list, size_t n) {
     struct create_acls_request c;
     struct create_acls_response r;
@@ -140,6 +156,7 @@ static void create(struct web_request *q, const struct jvalue *list, size_t n) {
             web_refuse_kafka(q, "grant", r.results[i].error_code, r.results[i].error_message);
             return;
         }
+    warn_of_shared_grants(q, &c);
     q->status = 201;
 }
 

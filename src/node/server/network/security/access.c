@@ -43,6 +43,7 @@ struct access {
     _Atomic int64_t elsewhere[2];  /* decided by threads without one */
     struct decided before, latest; /* samples taken for /metrics, at least WINDOW_MS apart */
     int32_t node_id;
+    const char *open_topic; /* the open topic that the log has warned of last, or NULL; control thread */
     int32_t lagging_broker; /* that the log has named last for ignoring networks, or -1; control thread */
 };
 
@@ -115,6 +116,29 @@ void access_check_brokers(struct access *a, const struct image *image) {
     a->lagging_broker = broker;
 }
 
+static void warn_of_open_topics(struct access *a) {
+    static const char *const topics[] = {"__ottla_connect_configs", "_schemas"};
+    struct acl_question q = {.who = {KSTR("User"), KSTR("a user without rules")},
+                             .host = KSTR("0.0.0.0"),
+                             .operation = ACL_WRITE,
+                             .type = ACL_TOPIC};
+    const char *open = NULL;
+    for (size_t i = 0; i < sizeof topics / sizeof *topics && !open; i++) {
+        q.name = kstr_of(topics[i]);
+        struct verdict verdict = authorizer_decide(a->authorizer, &q);
+        if (verdict.allowed && verdict.by == VERDICT_DEFAULT) open = topics[i];
+    }
+
+    if (open == topics[0] && open != a->open_topic)
+        LOG_WARN("authorizer",
+                 "allow.everyone.if.no.acl.found lets everybody read and write ottla's own topics, "
+                 "which hold connectors' passwords. Add a rule on the cluster, and one on _schemas");
+    else if (open && open != a->open_topic)
+        LOG_WARN("authorizer",
+                 "allow.everyone.if.no.acl.found lets everybody write _schemas. Add a rule on it");
+    a->open_topic = open;
+}
+
 void access_follow(struct access *a, const struct image *image) {
     struct authorizer *before = a->authorizer;
     struct authorizer *next = authorizer_follow(before, &image->acls, image_acl_rule);
@@ -124,6 +148,7 @@ void access_follow(struct access *a, const struct image *image) {
     mutex_unlock(&a->lock);
 
     if (authorizer_invalid_hosts_n(next) > authorizer_invalid_hosts_n(before)) warn_of_invalid_hosts(image);
+    if (a->ready) warn_of_open_topics(a);
     authorizer_unref(before);
 }
 
@@ -137,6 +162,7 @@ bool access_has_invalid_hosts(struct access *a) {
 void access_ready(struct access *a) {
     if (atomic_exchange(&a->ready, true)) return;
     LOG_INFO("authorizer", "the authorizer decides; ACLs: %zu", authorizer_rules_n(a->authorizer));
+    warn_of_open_topics(a);
 }
 
 bool access_is_ready(const struct access *a) { return a->ready; }

@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/io/fs/file.h"
+#include "base/io/net/connect.h"
 #include "base/java/jstring.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -272,6 +273,15 @@ static int open_way(const struct config *c, struct sasl_listener *l, const char 
     return OE_INVALID;
 }
 
+static void warn_if_readable(const struct listener *of, const struct sasl_mechanism *mechanism) {
+    bool sends_secret = mechanism == &sasl_plain || mechanism == &sasl_oauthbearer;
+    if (sends_secret && of->protocol == PROTOCOL_SASL_PLAINTEXT && !connect_is_loopback(of->host))
+        LOG_WARN(
+            "server",
+            "listener %s offers %s without TLS: anyone who can read that traffic can log in. Use SASL_SSL",
+            of->name, sasl_mechanism_name(mechanism));
+}
+
 int sasl_listener_open(const struct config *c, const struct listener *of, struct sasl_listener **out,
                        struct strbuf *error) {
     *out = NULL;
@@ -296,6 +306,7 @@ int sasl_listener_open(const struct config *c, const struct listener *of, struct
         struct sasl_way *w = &l->ways[l->n];
         err = open_way(c, l, names.items[l->n], w, error);
         if (!err) l->names[l->n] = kstr_of(sasl_mechanism_name(w->mechanism));
+        if (!err) warn_if_readable(of, w->mechanism);
     }
     if (err)
         sasl_listener_free(l);

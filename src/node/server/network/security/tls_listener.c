@@ -60,6 +60,11 @@ int tls_listener_open(const struct config *c, const struct listener *of, struct 
     int err = subject_rules_parse(config_for_listener(c, of->name, NULL, CFG_SSL_PRINCIPAL_MAPPING_RULES),
                                   &l->rules, error);
     if (!err) err = open_context(l, &s, &context, error);
+    if (!err && strcasecmp(s.client_auth, "none") != 0 && !context.trusted)
+        LOG_WARN("server",
+                 "listener %s has no trust store, so it accepts a client certificate from any public CA. Set "
+                 "ssl.truststore.location",
+                 of->name);
     tls_settings_free(&s);
     tls_cell_init(&l->cell, &context);
     if (err)

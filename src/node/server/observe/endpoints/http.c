@@ -16,6 +16,7 @@
 #include "base/http/library.h"
 #include "base/http/listeners.h"
 #include "base/http/lobby.h"
+#include "base/io/net/connect.h"
 #include "base/io/net/socket.h"
 #include "base/io/thread.h"
 #include "base/log.h"
@@ -193,6 +194,19 @@ static void open_exporters_port(struct http *h, const struct config *c, struct s
     while (n-- > 0) h->ways[h->n++].is_exporter = true;
 }
 
+/* Without an authorizer, whoever may connect to the brokers can list these names anyway. */
+static void warn_of_open_metrics(const struct http *h, const struct config *c) {
+    if (!*config_string(c, CFG_AUTHORIZER_CLASS_NAME)) return;
+
+    for (int i = 0; i < h->n; i++)
+        if (!h->listeners[i].is_twin && !connect_is_loopback(h->listeners[i].host))
+            LOG_WARN(
+                "http",
+                "ACLs do not apply to /metrics, so anyone who can reach port %d sees the names of topics and "
+                "groups; keep that port inside your network",
+                h->listeners[i].port);
+}
+
 struct http *http_open(const struct config *c, bool follows_agents, struct strbuf *error) {
     const char *list = config_http_listeners(c);
     struct http *h = xcalloc(1, sizeof *h);
@@ -206,6 +220,7 @@ struct http *http_open(const struct config *c, bool follows_agents, struct strbu
         h->ways[i].http = h;
         lobby_init(&h->ways[i].lobby, &h->library, HTTP_CONNECTIONS);
     }
+    warn_of_open_metrics(h, c);
     if (h->n > 0) return h;
     close_all(h);
     return NULL;
