@@ -8,7 +8,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from lib import wire
+from lib import links, wire
 from lib.broker import Broker
 from lib.case import case, case_folder, check, equal, main, wait_for
 from lib.messages import create, stored, write
@@ -137,6 +137,24 @@ def two_replays_run_at_once():
             with ThreadPoolExecutor() as pool:
                 repeats = list(pool.map(replay, (one, other)))
             equal((len(stored(one, "a")), max(repeats)), (3, 1), "the records, and the repeats that are reported")
+
+
+@case(needs=())
+def dead_letters_are_replayed_after_a_failover():
+    def doubt(cluster):
+        with Web(cluster.bootstrap) as web:
+            return web.ask("/api/topics/dlq/replay", "POST", {})[1]["replays_unknown"]
+
+    with links.clusters() as (source, target):
+        source.create_topic("dlq")
+        source.produce("dlq", [b"letter"])
+        target.do("create", source=source.bootstrap)
+        target.await_synced()
+        target.do("failover")
+        target.await_state("dlq", "ended")
+
+        equal(doubt(source), None, "the doubt at the source")
+        check("a link has copied this topic" in (said := doubt(target) or ""), said)
 
 
 @case(needs=())

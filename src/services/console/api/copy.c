@@ -16,6 +16,8 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/match.h"
+#include "client/admin/access/hidden.h"
+#include "client/admin/links.h"
 #include "client/diagnosis/held_back.h"
 #include "kafka/security/own_names.h"
 #include "kafka/wire/acl.h"
@@ -86,6 +88,7 @@ struct copy {
     struct destination *destinations;
     int skipped[SKIPS];
     struct replayed replayed;
+    const char *replays_elsewhere;     /* why another cluster may know of replays, or NULL */
     int repeated;                      /* letters that another replay has written at the same time */
     const char *unproven;              /* why some written letters cannot be recorded as replayed, or NULL */
     struct replayed_range *confirmed;  /* has room for each item */
@@ -317,9 +320,24 @@ static bool is_chosen(const struct copy *copy, struct kstr topic) {
     return !copy->topics;
 }
 
+/* false also if the user may not describe the cluster. */
+static bool has_been_mirror(struct copy *copy) {
+    struct admin *a = &copy->q->admin;
+    struct describe_links_response answer;
+    if (hidden_on_cluster(a, ACL_DESCRIBE) || links_ask(a, NULL, false, &answer)) return false;
+
+    for (int32_t i = 0; i < answer.links_n; i++)
+        for (int32_t t = 0; t < answer.links[i].topics_n; t++)
+            if (kstr_equal(answer.links[i].topics[t].name, copy->query.topic->name)) return true;
+    return false;
+}
+
 /* A passing failure must not turn "those not yet replayed" into "all". */
 static bool load_replayed(struct copy *copy) {
     replayed_load(&copy->replayed, copy->q, &copy->query.topic->topic_id);
+    if (!copy->replayed.ranges_n && has_been_mirror(copy))
+        copy->replays_elsewhere = "a link has copied this topic, but not the list of its replays";
+
     if (copy->replayed.has_failed && !copy->includes_replayed) {
         web_refuse(copy->q, 503, 0,
                    "earlier replays cannot be looked up (%s); try again, or include the letters that were "
@@ -553,7 +571,7 @@ static void add_answer(struct json *j, const struct copy *copy) {
     json_int(j, "other_topics", copy->skipped[SKIP_OTHER_TOPIC]);
     json_bool(j, "damaged", search_report(copy->search).unreadable);
     if (copy->held_back) json_text(j, "held_back", held_back_sentence(&copy->q->admin, copy->held_back));
-    json_text(j, "replays_unknown", copy->replayed.unreadable);
+    json_text(j, "replays_unknown", copy->replayed.unreadable ?: copy->replays_elsewhere);
     json_text(j, "not_recorded", copy->replayed.unwritable ? copy->replayed.unwritable : copy->unproven);
 
     json_bool(j, "done", copy->is_done);
