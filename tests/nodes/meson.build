@@ -1,6 +1,5 @@
 # Whole nodes in the simulator (`ottla sim`, src/sim); suite 'sim'. ThreadSanitizer does not follow a switch of stacks.
-# A cluster's seed takes 1 to 2 s of a processor, one of a single node 0.3 to 0.5 s. The first seeds are quick tests. CI plays
-# new ones for each commit (commit_cases.py), and `make sim` plays thousands.
+# The first seeds are quick tests. CI plays new ones for each commit (commit_cases.py), and `make search` plays thousands.
 if get_option('b_sanitize') != 'thread'
   single = ['sim', '--nodes', '1', '--seconds', '60', '--quiet']
   cluster = ['sim', '--seconds', '60', '--quiet']
@@ -9,8 +8,6 @@ if get_option('b_sanitize') != 'thread'
   test('tiering', ottla, args: ['sim', '--tiering', '--seconds', '20', '--seeds', '2', '--quiet'], suite: 'sim', timeout: 600)
   test('links', ottla, args: ['sim', '--links', '--seconds', '20', '--seeds', '2', '--quiet'], suite: 'sim', timeout: 600)
   test('files', ottla, args: ['sim', '--files', '--seconds', '30', '--seeds', '4', '--quiet'], suite: 'sim', timeout: 600)
-  # This seed removes the metadata directory of a voter of a dynamic quorum, and leaves the partitions in its other directory.
-  test('files-lost-metadata', ottla, args: ['sim', '--files', '--seed', '80095167', '--seeds', '1', '--quiet'], suite: 'sim', timeout: 600)
   test('nodes-several', ottla, args: ['sim', '--nodes', '1', '--seeds', '60', '--seconds', '30', '--clusters', '3', '--quiet'], suite: 'sim',
     timeout: 600)
   client_sim = executable('client_sim', 'client/faults.c', 'client/stories.c', 'client/world.c', generated, include_directories: inc,

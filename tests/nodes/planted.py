@@ -9,6 +9,7 @@ import subprocess
 import sys
 
 import planted_seeds
+from search.shrinker import Script
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 SEEDS, SECONDS = 310, 30
@@ -187,7 +188,20 @@ STORAGE = {
         "src/node/storage/directory/write_marks.c", "st.size < e->active_bytes", "0"),
 }
 
-EVERY = PLANTED | CLUSTER | STORAGE | TIERING | LINKS | FILES | RESTORES
+# Faults that few seeds find. Each has a script of its name in scripts/, which must fail with it, and pass without.
+SCRIPTED = {
+    "a moved log keeps the note of its old disk": (
+        "src/node/server/partitions/flush_notes.c", "if (notes->topics.count) run_round_soon(notes);", "", "F5"),
+    "a failed flush waits for the lock": (
+        "src/node/storage/flush.c", "if ((err == OE_IO || err == OE_NOSPC) && !l->deleted) logdir_fail(dir, err);", "", "H"),
+    "an epoch without a batch takes any tag": (
+        "src/node/replica/role.c", "if (has_no_batch || tags_contradict(", "if (tags_contradict(", "P"),
+    "the judge gives a long backlog no more time": (
+        "src/sim/run.c", "if (progress_of(c) > progress) {", "if (progress < 0) {", "does not come to its end"),
+}
+
+EVERY = PLANTED | CLUSTER | STORAGE | TIERING | LINKS | FILES | RESTORES | SCRIPTED
+SCRIPTS = os.path.join(ROOT, "tests", "nodes", "scripts")
 
 
 def commands(build):
@@ -267,9 +281,23 @@ def unplug(program):
     yield from ((None, line) for line in printed.splitlines())
 
 
+def play_script(program, name):
+    """Yields (None, line) for each schedule that breaks a promise."""
+    path = os.path.join(SCRIPTS, name.replace(" ", "-"))
+    with open(path, encoding="utf-8") as file:
+        schedules = Script.parse(file.read()).schedules
+    for schedule in range(schedules):
+        out = subprocess.run([program, "sim", "--script", path, "--seed", str(schedule), "--quiet"],
+                             capture_output=True, text=True, check=False).stdout
+        yield from ((None, line) for line in out.splitlines() if "BROKEN" in line)
+
+
 def search(program, name, first_seed):
     """Returns the seed that finds the bug and the line that tells of it, or (None, None)."""
-    said = unplug(program) if name in STORAGE else simulate(program, options_of(name), first_seed)
+    if name in SCRIPTED:
+        said = play_script(program, name)
+    else:
+        said = unplug(program) if name in STORAGE else simulate(program, options_of(name), first_seed)
     return next(((seed, line) for seed, line in said if re.search(EVERY[name][3], line)), (None, None))
 
 

@@ -10,6 +10,7 @@
 #include "base/io/worker.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/control/control.h"
@@ -121,22 +122,23 @@ static void start_rebuild(struct node *n, struct replica *p) {
 
 /* ---- rounds ---- */
 
-/* On a worker. One checkpoint serves all logs that have fetched their records again. */
-static void end_rebuilds(const struct repaired_dir *d) {
-    bool is_any_rebuilt = false;
-    for (size_t i = 0; i < d->replicas_n && !d->all->stopping; i++)
-        if (log_lacks_files(d->replicas[i]->log))
-            is_any_rebuilt |= log_flush_rebuilt(d->replicas[i]->log, clock_wall_ms());
-    if (!is_any_rebuilt || logdir_checkpoint(d->dir)) return;
-
-    for (size_t i = 0; i < d->replicas_n && !d->all->stopping; i++) {
-        struct replica *p = d->replicas[i];
-        if (!log_lacks_files(p->log) || log_end_rebuild(p->log)) continue;
-
-        log_lock(p->log);
-        if (!log_lacks_files(p->log)) replica_repaired(p, clock_wall_ms());
-        log_unlock(p->log);
+static void end_rebuilds(const struct repaired_dir *d) { /* on a worker */
+    VEC(struct replica *) lacking = {0};
+    VEC(struct log *) logs = {0};
+    for (size_t i = 0; i < d->replicas_n; i++) {
+        if (!log_lacks_files(d->replicas[i]->log)) continue;
+        vec_push(&lacking, d->replicas[i]);
+        vec_push(&logs, d->replicas[i]->log);
     }
+    logdir_end_rebuilds(d->dir, logs.at, logs.n, clock_wall_ms());
+
+    vec_each (p, &lacking) {
+        log_lock((*p)->log);
+        if (!log_lacks_files((*p)->log)) replica_repaired(*p, clock_wall_ms());
+        log_unlock((*p)->log);
+    }
+    vec_free(&lacking);
+    vec_free(&logs);
 }
 
 /* For a log that lacks files; on a worker. True: it is going to start over, so a repair would be in vain. */
@@ -162,7 +164,7 @@ static void repair_replicas(struct job *j) { /* on a worker */
                                  .stopping = &d->all->stopping,
                                  .is_interrupted = &d->again,
                                  .explains = d->explained_ms == d->began_ms};
-    end_rebuilds(d);
+    if (!d->all->stopping) end_rebuilds(d);
     for (size_t i = 0; i < d->replicas_n && !d->all->stopping; i++) {
         struct replica *p = d->replicas[i];
         if (!log_needs_repair(p->log)) continue;

@@ -239,7 +239,7 @@ static bool has_flushed_far_enough(const struct log *l) {
     return has_come_far_enough(l) && l->recovery_point >= l->reached;
 }
 
-bool log_flush_rebuilt(struct log *l, int64_t now_ms) {
+static bool flush_rebuilt(struct log *l, int64_t now_ms) {
     log_lock(l);
     bool is_due = has_come_far_enough(l);
     log_unlock(l);
@@ -251,13 +251,21 @@ bool log_flush_rebuilt(struct log *l, int64_t now_ms) {
     return is_rebuilt;
 }
 
-int log_end_rebuild(struct log *l) {
+static void end_rebuild(struct log *l) {
     log_lock(l);
     bool is_due = l->is_rebuilt && has_flushed_far_enough(l);
-    int err = is_due ? log_note_caught_up(l) : 0;
-    if (is_due && !err) LOG_INFO("storage", "%s is complete again", l->name);
+    if (is_due && !log_note_caught_up(l)) LOG_INFO("storage", "%s is complete again", l->name);
     log_unlock(l);
-    return err;
+}
+
+/* The manifest comes first. With an older one, a power cut would make a replica lack files again, after
+ * elections have begun to count on it. */
+void logdir_end_rebuilds(struct logdir *d, struct log *const *logs, int count, int64_t now_ms) {
+    bool is_any_rebuilt = false;
+    for (int i = 0; i < count; i++) is_any_rebuilt |= flush_rebuilt(logs[i], now_ms);
+    if (!is_any_rebuilt || logdir_checkpoint(d)) return;
+
+    for (int i = 0; i < count; i++) end_rebuild(logs[i]);
 }
 
 /* Somebody has put the folder back while the node runs. Only a start reads it. */

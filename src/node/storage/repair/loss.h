@@ -43,11 +43,9 @@ void loss_note(struct log *l, const char *why);
 /* The log lacks files, and a leader's log ends at `leader_end`. The first call puts the records aside and
  * starts over at 0. The log is complete again when it has reached that offset. [locked] */
 int log_rebuild(struct log *l, int64_t leader_end, int64_t now_ms);
-/* Two steps end the rebuilding. The first flushes the log, if it has come far enough. If it returns true,
- * call logdir_checkpoint and then the second. With an older manifest, a power cut would make a replica lack
- * files again after elections have begun to count on it. [free] */
-bool log_flush_rebuilt(struct log *l, int64_t now_ms);
-int log_end_rebuild(struct log *l);
+/* Ends the rebuilding of those of these logs, all in this directory, that have come far enough. After an
+ * error they still lack files. [free] */
+void logdir_end_rebuilds(struct logdir *d, struct log *const *logs, int count, int64_t now_ms);
 /* Sets or clears a mark that makes the log count as lacking files when it is next opened. For a copy that
  * this process has yet to confirm (node/replica/purges.h). [locked] */
 int log_set_unconfirmed(struct log *l, bool unconfirmed);

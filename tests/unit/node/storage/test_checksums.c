@@ -277,8 +277,7 @@ static void fetch_all(struct copy *c, struct copy *leader) {
     while (log_end_offset(c->l) < log_end_offset(leader->l)) {
         uint8_t *batch;
         size_t len;
-        assert_false(log_flush_rebuilt(c->l, COPY_NOW));
-        assert_int_equal(log_end_rebuild(c->l), 0);
+        logdir_end_rebuilds(c->d, &c->l, 1, COPY_NOW);
         assert_true(log_lacks_files(c->l));
         log_lock(leader->l);
         assert_int_equal(log_read_batch(leader->l, log_end_offset(c->l), &batch, &len), 0);
@@ -286,9 +285,7 @@ static void fetch_all(struct copy *c, struct copy *leader) {
         append_bytes(c, batch, len);
         free(batch);
     }
-    assert_true(log_flush_rebuilt(c->l, COPY_NOW));
-    assert_int_equal(logdir_checkpoint(log_dir(c->l)), 0);
-    assert_int_equal(log_end_rebuild(c->l), 0);
+    logdir_end_rebuilds(c->d, &c->l, 1, COPY_NOW);
 }
 
 static void heal(struct copy *c, struct copy *leader) {
@@ -576,6 +573,33 @@ static void an_emptied_folder_is_remembered_after_a_power_cut(void **state) {
     copy_destroy(c);
 }
 
+/* A manifest that is written while the log is empty says nothing of how far it has to come. */
+static void a_rebuilt_log_stays_complete_after_a_power_cut(void **state) {
+    struct copy *c = copy_create(SEGMENT);
+    copy_append(c, 3, 2);
+    log_lock(c->l);
+    loss_note(c->l, "a test says so");
+    assert_int_equal(log_truncate_fully(c->l, 0, COPY_NOW), 0);
+    log_unlock(c->l);
+    assert_int_equal(logdir_checkpoint(c->d), 0);
+
+    log_lock(c->l);
+    assert_int_equal(log_rebuild(c->l, 1, COPY_NOW), 0);
+    log_unlock(c->l);
+    append_step(c, 0);
+    int64_t end = log_end_offset(c->l);
+    logdir_end_rebuilds(c->d, &c->l, 1, COPY_NOW);
+    assert_false(log_lacks_files(c->l));
+
+    sim_disk_cut(c->disk);
+    logdir_abandon(c->d);
+    sim_disk_restart(c->disk);
+    copy_start(c);
+    assert_false(log_lacks_files(c->l));
+    assert_int_equal(log_end_offset(c->l), end);
+    copy_destroy(c);
+}
+
 static void a_rebuild_leaves_no_file_of_an_older_folder(void **state) {
     struct listing older;
     struct copy *c = used_copy(true, &older);
@@ -686,6 +710,7 @@ int main(void) {
         cmocka_unit_test(a_segment_from_before_its_cleaning_is_noticed),
         cmocka_unit_test(a_new_segment_inherits_nothing_from_files_of_its_name),
         cmocka_unit_test(an_emptied_folder_is_remembered_after_a_power_cut),
+        cmocka_unit_test(a_rebuilt_log_stays_complete_after_a_power_cut),
         cmocka_unit_test(a_rebuild_leaves_no_file_of_an_older_folder),
         cmocka_unit_test(the_tag_of_lost_batches_never_names_others),
         cmocka_unit_test(the_tag_of_deleted_batches_never_names_others),

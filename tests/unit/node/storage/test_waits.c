@@ -18,6 +18,7 @@
 #include "kafka/record/compress.h"
 #include "node/storage/directory/logdir_internal.h"
 #include "node/storage/log_internal.h"
+#include "node/storage/remote_part.h"
 #include "node/storage/repair/damage.h"
 
 static const int64_t now = INT64_C(1700000000000);
@@ -83,6 +84,50 @@ static void a_topic_is_deleted(void **state) {
     assert_true(e->waits > 0);
     assert_int_equal(e->locked, 0);
     logdir_release(e->l);
+}
+
+/* The disk's own calls, and the test whose deletions are counted as waits. */
+static const struct fs_ops *disk_ops;
+static struct env *deleting_env;
+
+static int counted_unlink(struct fs *fs, const char *path) {
+    takes(deleting_env, true);
+    return disk_ops->unlink(fs, path);
+}
+
+/* A power cut can tear the snapshots at both ends of a segment, and retention can make that the first. */
+static void tiering_deletes_a_damaged_first_snapshot(void **state) {
+    static const _Atomic bool never;
+    struct env *e = deleting_env = *state;
+    char first[LOG_PATH], next[LOG_PATH];
+    e->config.segment_bytes = 300;
+    for (int i = 0; i < 20; i++) append(e, 1);
+
+    log_lock(e->l);
+    int64_t base = e->l->open->segments[1].base;
+    log_file_path(e->l, base, ".snapshot", first);
+    log_file_path(e->l, e->l->open->segments[2].base, ".snapshot", next);
+    log_set_high_watermark(e->l, log_end_offset(e->l));
+    assert_int_equal(log_delete_records(e->l, base), 0);
+    assert_int_equal(log_remove_segments(e->l, 0, 1, now), 0);
+    log_unlock(e->l);
+    sim_disk_flip(e->disk, first, 4, 1);
+    sim_disk_flip(e->disk, next, 4, 1);
+
+    struct fs *fs = sim_disk_fs(e->disk);
+    struct fs_ops counting = *(disk_ops = fs->ops);
+    struct segment_export exported;
+    struct fs_stat st;
+    counting.unlink = counted_unlink;
+    fs->ops = &counting;
+    e->waits = e->locked = 0;
+    assert_int_equal(log_export_segment(e->l, base, &never, &exported), 0);
+    segment_export_free(&exported);
+    fs->ops = disk_ops;
+
+    assert_int_equal(fs_stat(fs, first, &st), OE_NOTFOUND);
+    assert_true(e->waits > 0);
+    assert_int_equal(e->locked, 0);
 }
 
 static void *release(void *log) {
@@ -442,6 +487,7 @@ static void a_verification_that_is_turned_away_is_not_skipped(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_topic_is_deleted, setup, teardown),
+        cmocka_unit_test_setup_teardown(tiering_deletes_a_damaged_first_snapshot, setup, teardown),
         cmocka_unit_test_setup_teardown(a_log_that_is_being_freed_is_not_due_for_a_flush, setup, teardown),
         cmocka_unit_test_setup_teardown(a_log_is_flushed, setup, teardown),
         cmocka_unit_test_setup_teardown(who_appends_does_not_wait, setup, teardown),
