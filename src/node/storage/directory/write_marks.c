@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/bytes.h"
 #include "base/err.h"
 #include "base/io/fs/ephemeral_dir.h"
 #include "base/log.h"
@@ -105,6 +106,18 @@ static bool read_name(struct fs *fs, const char *dir, char name[SHMEM_NAME], boo
     return found;
 }
 
+/* A name is random, but for its last bytes. These say for which directory it was made. */
+enum { AT_OWNER = 12 };
+
+static uint32_t owner_id(const struct logdir *d) {
+    return (uint32_t)hash_bytes(d->path, strlen(d->path), inode_of(d->fs, d->path));
+}
+
+static bool is_named_for(const struct logdir *d, const char *name) {
+    struct uuid id;
+    return !uuid_parse(name, &id) && get_u32(id.b + AT_OWNER) == owner_id(d);
+}
+
 /* ---- what the process before has left ---- */
 
 static bool is_header(const uint8_t *bytes, size_t n) {
@@ -146,7 +159,12 @@ void write_marks_load(struct logdir *d, struct write_marks_past *p) {
     *p = (struct write_marks_past){.epoch = -1};
     w->bound = read_name(d->fs, d->path, w->name, &p->older);
     int err = w->bound ? shmem_read(d->fs, w->name, LIMIT, &p->bytes, &n) : OE_NOTFOUND;
-    if (err == OE_NOTFOUND) return;
+    if (err == OE_NOTFOUND) {
+        /* All copies of a stopped directory have its name, and would replace each other's memory. */
+        w->bound = w->bound && is_named_for(d, w->name);
+        return;
+    }
+
     /* One of another directory, of which this is a copy, stays as it is. */
     bool own =
         !err && is_header(p->bytes, n) && ((struct header *)p->bytes)->inode == inode_of(d->fs, d->path);
@@ -183,6 +201,7 @@ static int make_memory(struct logdir *d) {
     char name[SHMEM_NAME];
     do {
         struct uuid id = uuid_random(&d->random);
+        put_u32(id.b + AT_OWNER, owner_id(d));
         uuid_format(&id, name);
     } while (w->bound && !strcmp(name, w->name)); /* in the simulator, where each run draws the same */
     int err = shmem_make(d->fs, name, HEADER + PAGE, LIMIT, &w->memory);

@@ -380,6 +380,23 @@ static void nothing_is_left_over(void **state) {
     assert_int_equal(pieces(e), before);
 }
 
+/* Otherwise the two could take each other's memory, and a kill would count as a power cut. */
+static void a_copy_of_a_stopped_directory_gets_its_own_name(void **state) {
+    struct env *e = *state, copy = *e;
+    assert_int_equal(logdir_close(e->d, now), 0);
+    shell(e, "cp -a \"$PWD\" \"$PWD-copy\" && cp .ottla-boot \"$PWD-copy/name\"");
+
+    strcat(copy.path, "-copy");
+    open_dir(&copy);
+    logdir_set_broker_epoch(copy.d, EPOCH + 1);
+    assert_int_equal(logdir_close(copy.d, now), 0);
+    open_dir(e);
+    logdir_set_broker_epoch(e->d, EPOCH + 1);
+
+    shell(e, "cmp .ottla-boot \"$PWD-copy/name\" && ! cmp -s .ottla-boot \"$PWD-copy/.ottla-boot\"");
+    shell(&copy, "rm -r \"$PWD\"");
+}
+
 /* Another node of this machine has created its file, and is about to lock it. */
 static void memory_that_is_being_made_is_no_leftover(void **state) {
     char path[64], command[100];
@@ -428,6 +445,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(a_hole_is_found_without_the_memory, setup, teardown),
         cmocka_unit_test_setup_teardown(the_disk_has_failed, setup, teardown),
         cmocka_unit_test_setup_teardown(a_copy_of_the_directory, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_copy_of_a_stopped_directory_gets_its_own_name, setup, teardown),
         cmocka_unit_test_setup_teardown(nothing_is_left_over, setup, teardown),
         cmocka_unit_test_setup_teardown(memory_that_is_being_made_is_no_leftover, setup, teardown),
         cmocka_unit_test_setup_teardown(an_earlier_version_neither_deletes_nor_believes_it, setup, teardown),
