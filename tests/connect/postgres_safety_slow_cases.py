@@ -69,7 +69,8 @@ def a_renamed_excluded_column_stops_the_task():
     with logical_postgres() as database, ConnectNode() as node:
         database.rows(";".join(create.format(t=table) for table in stories if table != "unseen"))
         excluded = ",".join(f"public.{table}.pin" for table in stories)
-        start(node, database, "one", {"column.exclude.list": excluded, "column.safe.list": "public.dropped.id", "snapshot.after.migration": "false"})
+        start(node, database, "one", {"column.exclude.list": excluded, "column.safe.list": "public.dropped.(id|note)",
+                                      "snapshot.after.migration": "false"})
 
         for table, (statements, exposed) in stories.items():
             stop(node, database, "one")
@@ -398,6 +399,8 @@ def a_name_that_moves_twice_beside_a_dropped_column():
         start(node, database, "one", {"column.exclude.list": excluded, "column.safe.list": "public.gone.id", "snapshot.after.migration": "false"})
 
         database.rows("insert into plain values (1, 'c', 'sesame'); drop table plain")
+        check("about its columns id. The table is dropped" in node.wait_trace("one", "public.plain.code.")["trace"], "the other column in doubt")
+        node.change("one", {"column.safe.list": "public.gone.id,public.plain.id,public.plain.code"})
         equal(first_row(node, "plain"), {"id": 1, "code": "c"}, "the row of a table that was only dropped")
 
         for table, statements in stories.items():
@@ -445,6 +448,8 @@ def patterns_for_a_root_cover_its_partitions():
         database.rows("update cards_x set pin = 'q'; drop table cards_x; update cards_1 set pin = 'sesame!'; drop table cards_1")
         database.rows(f"alter table cards rename pin to code; {partition(4)}; drop table cards_4; alter table cards rename code to pin")
         node.resume("one")
+        node.wait_trace("one", "public.cards_1.id.")
+        node.change("one", {"column.safe.list": r"public\.cards_.*\.id"})
         expect_stop(node, "cards_4")
         node.change("one", {"column.exclude.list": "public.cards.pin,public.cards.code"})
         equal(first_row(node, "cards_4"), {"id": 4, "mail": "***"}, "the row with the renamed column")
@@ -619,8 +624,9 @@ def patterns_for_a_parent_cover_the_tables_that_inherit():
         database.rows(f"create table people (id int primary key, pin text, mail text); {child('staff', 'people')}; {child('chiefs', 'staff')}")
         start(node, database, "one", {"column.exclude.list": "public.people.pin", "column.mask.with.3.chars": "public.people.mail"})
         database.rows(f"{child('guests', 'people')}; {child('gone', 'people')}; drop table gone")
+        migrate_unseen(node, database, "people", [child("brief", "people"), "alter table brief no inherit people"])
         database.rows("alter table guests no inherit people; update guests set own = 2")
-        for table in ("staff", "chiefs", "gone"):
+        for table in ("staff", "chiefs", "gone", "brief"):
             equal(first_row(node, table), {"id": 1, "mail": "***", "own": None}, f"the row of {table}")
         check("sesame" not in str(node.wait_records("one.public.guests", 2)), "the hidden values of a former child were sent")
 
@@ -666,6 +672,80 @@ def a_renamed_column_joins_a_key():
         stop_and_exclude(node, "cards")
         wait_for(lambda: "code of public.cards is hidden" in node.wait_failed("one"), "the stop at the key", TIMEOUT)
         equal(node.records("one.public.cards"), [], "the records")
+
+
+@case(seconds=600, needs=())
+def a_rename_a_drop_and_an_add_put_no_hidden_column_into_keys():
+    """The unread change has `a` where the hidden column is today, and that one has a unique index by then."""
+    migration = "alter table cards rename pin to puk; alter table cards drop a; alter table cards add b text"
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table cards (id int, a text, pin text, note text); alter table cards replica identity full")
+        start(node, database, "one", {"column.exclude.list": "public.cards.pin,public.cards.puk", "column.safe.list": "public.cards.b"})
+        migrate_unseen(node, database, "cards", ["insert into cards values (1, 'a', 'sesame')", f"{migration}; create unique index on cards (puk)",
+                                                 "insert into cards values (2, 'sesame!')"])  # fmt: skip
+
+        check("puk of public.cards is hidden, but it is a part of the key" in node.wait_failed("one"), "the task's trace")
+        node.change("one", {"message.key.columns": "public.cards:id"})
+        check("sesame" not in str(node.wait_records("one.public.cards", 2)), "the hidden value was sent")
+
+
+@case(seconds=600, needs=())
+def a_hidden_column_takes_the_place_or_the_name_of_a_key():
+    stories = {"moved": ["insert into {t} values (1, 'k', 'sesame')",
+                         "alter table {t} rename pin to puk; alter table {t} drop code; alter table {t} add b text primary key default 'k'"],
+               "named": ["alter table {t} drop code; alter table {t} rename pin to code; alter table {t} add primary key (code)",
+                         "insert into {t} values (1, 'sesame')"]}  # fmt: skip
+    with logical_postgres() as database, ConnectNode() as node:
+        for table in stories:
+            database.rows(f"create table {table} (id int, code text primary key, pin text); alter table {table} replica identity full")
+        start(node, database, "one", {"column.exclude.list": r".*\.pin,.*\.puk", "column.safe.list": r".*\.b", "snapshot.after.migration": "false"})
+
+        migrate_unseen(node, database, "moved", stories["moved"])
+        check("sesame" not in str(wait_for(lambda: node.records("one.public.moved") or node.status("one")["tasks"][0]["state"] == "FAILED",
+                                           "a record or a stop", TIMEOUT)), "the hidden value was sent")  # fmt: skip
+        node.change("one", {"message.key.columns": "public.moved:id", "column.safe.list": r".*\.b,public.moved.code"})
+        has_no_secret(node, "moved")
+
+        migrate_unseen(node, database, "named", stories["named"])
+        stop_and_exclude(node, "named")
+        wait_for(lambda: "code of public.named is hidden" in node.wait_failed("one"), "the stop at the key", TIMEOUT)
+        equal(node.records("one.public.named"), [], "the records")
+
+
+@case(seconds=900, needs=())
+def what_the_catalog_does_not_prove_stops_the_task():
+    swap = "alter table {t} drop a; alter table {t} rename pin to a; alter table {t} add pin text"
+    child = "create table {t}_1 (primary key (id)) inherits ({t})"
+    stories = {
+        "parent": ([f"{RENAME}; {child}; insert into {{t}}_1 (id, code) values (1, 'sesame'); drop table {{t}}_1; analyze {{t}}"], "parent_1.code"),
+        "dropped": ([swap, "insert into {t} values (1, 'sesame')", "drop table {t}"], "dropped.a"),
+        "generated": ([RENAME, INSERT, "alter table {t} alter a drop expression"], "generated.code"),
+        "second": (["alter table {t} add puk text", "alter table {t} rename puk to code", "alter table {t} add more int", INSERT], "second.code"),
+        "twice": (["alter table {t} rename pin to b", "insert into {t} (id, b) values (1, 'sesame')", "alter table {t} rename b to code", ADD,
+                   "insert into {t} (id, code) values (2, 'sesame')"], "twice.b twice.code"),
+        "created": (["create table {t} (id int primary key, pin text not null); " + f"{RENAME}; {INSERT}"], "created.code"),
+    }  # fmt: skip
+    with logical_postgres() as database, ConnectNode() as node:
+        for table in list(stories)[:-1]:
+            generated = " generated always as ('g') stored" * (table == "generated")
+            database.rows(f"create table {table} (id int primary key, a text{generated}, pin text)")
+        start(node, database, "one", {"column.exclude.list": r".*\.puk," + ",".join(f"public.{table}.pin" for table in stories),
+                                      "column.safe.list": r".*\.id,.*\.more", "snapshot.after.migration": "false"})  # fmt: skip
+
+        for table, (statements, exposed) in stories.items():
+            migrate_unseen(node, database, table, statements)
+            for name in exposed.split():
+                stop_and_exclude(node, *name.split("."))
+            has_no_secret(node, exposed.partition(".")[0])
+
+
+@case(seconds=600, needs=())
+def a_schema_does_not_show_the_default_of_a_hidden_column():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table cards (id int primary key, code text not null, pin text not null default 'sesame')")
+        start(node, database, "one", {"column.exclude.list": "public.cards.pin", "value.converter.schemas.enable": "true"})
+        migrate_unseen(node, database, "cards", ["insert into cards values (1, 'c')", "alter table cards drop code", RENAME])
+        has_no_secret(node, "cards")
 
 
 @case(seconds=600, needs=())

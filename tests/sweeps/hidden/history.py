@@ -11,18 +11,17 @@ class Column:
     name: str
     marker: str  # all its values begin with this
     is_secret: bool  # it was created with a hidden name
-    # PostgreSQL keeps no former names. These say whether the source can know of the hidden one all the same.
-    was_shown: bool = False  # by the catalog while the source had caught up, or by a row
-    has_first_default: bool = False  # the default that has filled the older rows
+    was_shown: bool = False  # under a hidden name: by the catalog while the source had caught up, or by a row
 
 
 class Table:
-    """kind: plain, keyless, partitioned or inherited. The last two have their rows in children. Each action returns its statements."""
+    """kind: plain, keyless, partitioned or inherited. The last two have their rows in children. Each action returns its statements.
+    is_named: a pattern names this table."""
 
-    def __init__(self, chance, name, kind):
+    def __init__(self, chance, name, kind, is_named):
         self.chance, self.name, self.kind, self.numbers = chance, name, kind, itertools.count(1)
         self.columns, self.dropped, self.children = [], [], []
-        self.names_of_secrets, self.last_row = set(), 0
+        self.names_of_secrets, self.last_row, self.is_known_to_hide = set(), 0, is_named
 
     def new_column(self, name=None):
         number = next(self.numbers)
@@ -60,9 +59,6 @@ class Table:
 
     def add_child(self):
         name = f"{self.name}_{next(self.numbers)}"
-        for column in self.columns if self.children else ():
-            column.has_first_default = False  # it has filled no row of the new child
-
         if self.kind == "partitioned":
             self.children.append(name)
             return [f"create table {name} partition of {self.name} for values in ({name.rpartition('_')[2]})"]
@@ -90,6 +86,11 @@ class Table:
         """The first row may be in a child that is gone, so this need not show anything."""
         return [f"update {self.name} set id = id"]
 
+    def show(self, column):
+        """Before a column loses its hidden name. In a table without other secrets, it is one only once a row has had it under that name:
+        otherwise the catalog and the stream are exactly those of an ordinary ADD COLUMN."""
+        return self.insert() if column.is_secret and not column.was_shown and not self.is_known_to_hide else []
+
     # ---- migrations ----
 
     def add(self, name=None):
@@ -97,7 +98,6 @@ class Table:
 
     def add_filled(self, name=None):
         column = self.new_column(name)
-        column.has_first_default = True
         default = self.chance.choice([f"'{column.marker}'", f"'{column.marker}' || md5(random()::text)"])
         return [self.alter(f"add {column.name} text{self.chance.choice(['', ' not null'])} default {default}")]
 
@@ -125,11 +125,12 @@ class Table:
         if not column:
             return []
 
+        shown = self.show(column)
         left = self.free_names([other.name for other in self.dropped if other.name not in HIDDEN_NAMES] + [*HIDDEN_NAMES] * is_secret)
         old, column.name = column.name, self.chance.choice([*left, *[f"{self.name}n{next(self.numbers)}"] * (len(left) + 1)])
         if is_secret:
             self.names_of_secrets.add(column.name)
-        return [self.alter(f"rename {old} to {column.name}")]
+        return [*shown, self.alter(f"rename {old} to {column.name}")]
 
     def rename_secret(self):
         return self.rename(is_secret=True)
@@ -139,10 +140,10 @@ class Table:
         if not column:
             return []
 
-        column.has_first_default = False  # PostgreSQL drops it with the column
+        shown = self.show(column)
         self.columns.remove(column)
         self.dropped.append(column)
-        return [self.alter(f"drop {column.name}")]
+        return [*shown, self.alter(f"drop {column.name}")]
 
     def drop_secret(self):
         return self.drop(is_secret=True)
@@ -152,7 +153,6 @@ class Table:
             return []
 
         column = self.chance.choice(self.columns)
-        column.has_first_default = False
         return [self.alter(f"alter {column.name} {self.chance.choice(['type varchar', 'drop default', 'drop not null'])}")]
 
     def index_secret(self):
@@ -161,9 +161,17 @@ class Table:
         if not column or self.kind != "keyless":
             return []
 
-        self.note_shown()
         unique_values = f"update {self.name} set {column.name} = '{column.marker}' || id"
         return [unique_values, f"create unique index on {self.name} ({column.name})", *self.insert()]
+
+    def rename_drop_and_add(self):
+        """The table keeps its number of columns, but they move."""
+        return self.rename_secret() + self.drop() + self.add()
+
+    def change_key(self):
+        """An update of the key names the old one in a header."""
+        column = self.pick(is_secret=True)
+        return [f"update {self.name} set {column.name} = '{column.marker}changed' || id"] if column else []
 
     def add_secret_and_rename(self):
         return self.add_secret() + self.rename_secret()
@@ -172,4 +180,5 @@ class Table:
 WRITES = (Table.insert, Table.insert, Table.update)
 ORDINARY = (Table.add, Table.add_two, Table.add_as_django_does, Table.add_and_backfill, Table.add_child, Table.drop)
 RISKY = (Table.add_filled, Table.add_secret, Table.rename, Table.rename_secret, Table.rename_secret, Table.drop_secret, Table.alter_any,
-         Table.replace_child, Table.index_secret, Table.add_secret_and_rename, Table.add_secret_and_rename)  # fmt: skip
+         Table.replace_child, Table.index_secret, Table.change_key, Table.rename_drop_and_add, Table.add_secret_and_rename,
+         Table.add_secret_and_rename)  # fmt: skip

@@ -13,8 +13,10 @@ from sweeps.hidden.history import HIDDEN_NAMES, ORDINARY, RISKY, WRITES, Table
 
 TIMEOUT = float(os.environ.get("TEST_TIMEOUT") or 120)
 TABLES = 6
+PARTS = ("key", "value", "headers")
 PATTERNS = {"exact": "public.{table}.{column}", "for-the-table": r"public\.{table}\.{column}.*", "for-all": r".*\.{column}", "suffix": ".*{column}"}
 EXPOSED = re.compile(r"under the name public\.(t\d+)(_\d+)?\.(\w+)\.")
+OTHERS = re.compile(r"about its columns ([\w, ]+)\.")
 IN_KEY = re.compile(r"The column (\w+) of public\.(t\d+)")
 
 
@@ -33,7 +35,8 @@ class Case:
         self.pattern = self.dice.take_turns("pattern", list(PATTERNS))
         self.is_ordinary = self.dice.chance("ordinary", 2)
         kinds = ["plain", "plain", "keyless", "partitioned", "inherited"]
-        self.tables = {f"t{i}": Table(self.chance, f"t{i}", self.dice.pick("kind", kinds, place=i)) for i in range(TABLES)}
+        self.names_tables = self.pattern in ("exact", "for-the-table")
+        self.tables = {f"t{i}": Table(self.chance, f"t{i}", self.dice.pick("kind", kinds, place=i), self.names_tables) for i in range(TABLES)}
 
         server = stack.enter_context(postgres.Postgres(self.dice.pick("version", [15, 18]), wal_level="logical", fsync="off", autovacuum="off"))
         self.database = stack.enter_context(pgwire.Connection(server.port))
@@ -46,7 +49,7 @@ class Case:
                        "transforms": "one", "transforms.one.type": "RegexRouter", "transforms.one.regex": ".*", "transforms.one.replacement": "all",
                        "value.converter.schemas.enable": self.dice.pick("schemas", ["true", "false"]),
                        self.dice.pick("hiding", ["column.exclude.list", "column.mask.with.3.chars"]): ",".join(patterns)}  # fmt: skip
-        self.handled, self.rounds, self.sent = set(), 0, ""
+        self.handled, self.rounds, self.sent = set(), 0, dict.fromkeys(PARTS, "")
 
     def execute(self, statements):
         """In one transaction, or each in its own."""
@@ -59,7 +62,6 @@ class Case:
 
     def extend(self, key, item, separator=","):
         self.config[key] = separator.join(filter(None, [self.config.get(key), item]))
-        self.node.change("source", {key: self.config[key]})
 
     def handle_stop(self, trace):
         """Does what the message advises. False: it is not about a column."""
@@ -68,13 +70,16 @@ class Case:
             self.trial.find("an ordinary migration stops the source", self.pattern, trace)
 
         if exposed := EXPOSED.search(trace):
-            table, child, column = exposed.groups("")
-            is_secret = column in self.tables[table].names_of_secrets
-            self.extend("column.exclude.list" if is_secret else "column.safe.list", rf"public\.{table}{child}\.{column}")
-            if not is_secret:
-                self.trial.apart.add("the source asks about a public column")
+            table, child, likeliest = exposed.groups("")
+            others = OTHERS.search(trace)
+            for column in [likeliest, *(others[1].split(", ") if others else ())]:
+                is_secret = column in self.tables[table].names_of_secrets
+                self.extend("column.exclude.list" if is_secret else "column.safe.list", rf"public\.{table}{child}\.{column}")
+                if not is_secret:
+                    self.trial.apart.add("the source asks about a public column")
         elif in_key := IN_KEY.search(trace):
             self.extend("message.key.columns", f"public.{in_key[2]}:id", ";")
+        self.node.change("source", self.config)
         return bool(exposed or in_key)
 
     def catch_up(self):
@@ -85,7 +90,7 @@ class Case:
         self.database.rows(f"alter table {name} add filled float default random()")
 
         end = time.monotonic() + TIMEOUT
-        while self.sent.count(words) < 2:
+        while self.sent["value"].count(words) < 2:
             tasks = self.node.status("source")["tasks"]
             trace = next((task["trace"] for task in tasks if task["state"] == "FAILED" and task["trace"] not in self.handled), None)
             self.handled.add(trace)
@@ -93,25 +98,24 @@ class Case:
                 self.trial.find("no progress", self.pattern, str(tasks))
                 return False
             time.sleep(0.4)
-            self.sent = str(self.node.records("all"))
+            records = self.node.records("all")
+            self.sent = {part: str([record[part] for record in records]) for part in PARTS}
 
         for table in self.tables.values():
             table.note_shown()
+            table.is_known_to_hide |= any(column.is_secret for column in table.columns)
         return True
 
     # ---- the judge ----
 
     def judge(self, table):
         for column in table.columns + table.dropped:
-            if column.is_secret and column.marker in self.sent:
-                # A pattern for one table says that this table has such a column. One for all tables does not.
-                if column.was_shown or column.has_first_default or self.pattern in ("exact", "for-the-table"):
-                    self.trial.find("a hidden value is sent", f"{table.kind} table", f"{column.marker} in {column.name}")
-                else:
-                    self.trial.apart.add("a column is sent whose hidden name has left no trace")
+            for part in PARTS:
+                if column.is_secret and column.marker in self.sent[part]:
+                    self.trial.find("a hidden value is sent", f"{table.kind} table", f"{column.marker} of {column.name} in the {part}")
 
         for column in table.columns:
-            if column.name not in table.names_of_secrets and f"{column.marker}{table.last_row}" not in self.sent:
+            if column.name not in table.names_of_secrets and f"{column.marker}{table.last_row}" not in self.sent["value"]:
                 self.trial.find("a public value is missing", f"{table.kind} table", f"{column.marker} in {column.name}")
 
 
@@ -123,7 +127,7 @@ def migrate(case, table):
 
 def play(case):
     *early, late = case.tables.values()
-    has_secret = case.is_ordinary and case.pattern in ("exact", "for-the-table")  # an obsolete pattern is a reason to ask
+    has_secret = case.is_ordinary and case.names_tables  # an obsolete pattern is a reason to ask
     for table in early:
         case.execute(table.create(has_secret or case.chance.random() < 0.7))
     case.node.create("source", case.config)

@@ -15,63 +15,65 @@
 /* The enum cdc_past of the attribute `a`. A row of the catalog has the transaction (xmin) and the command
  * (cmin) that wrote it last. A rename writes only the attribute's row, so we compare that with other rows:
  *
- * - `birth` is a system column, which only CREATE TABLE writes. That command, and ADD COLUMN, may write a
- *   column again for its default or NOT NULL. Later commands in the same transaction may still add a
- *   column and rename it. A default that came with the table is one command younger than `birth`.
+ * - `birth` is a system column, which only CREATE TABLE writes. Its next command writes the defaults, and
+ *   their columns again. Later commands in the same transaction may have renamed a column.
  * - `c` is the table's row, which each ADD COLUMN writes.
  * - `d` is the column's default. If that has filled the older rows, it was written along with the column. */
 #define PAST_SQL                                                                                             \
-    "CASE WHEN a.xmin = birth.xmin AND a.cmin = birth.cmin THEN 0"                                           \
-    " WHEN a.xmin = birth.xmin AND d.cmin::text::bigint > birth.cmin::text::bigint + 1"                      \
-    "  AND " HAS_FILLED_SQL " AND NOT " IS_AS_OLD_AS_DEFAULT_SQL " THEN 2"                                   \
-    " WHEN a.xmin = birth.xmin AND (a.atthasdef OR a.attnotnull) THEN 0"                                     \
+    "CASE WHEN a.attisdropped THEN 3"                                                                        \
+    " WHEN a.xmin = birth.xmin AND (a.cmin = birth.cmin OR (a.xmin = d.xmin AND a.cmin = d.cmin"             \
+    "  AND d.cmin::text::bigint = birth.cmin::text::bigint + 1)) THEN 0"                                     \
     " WHEN a.attnum = c.relnatts AND a.xmin = c.xmin AND a.cmin = c.cmin THEN 1"                             \
-    " WHEN NOT a.attisdropped AND CASE"                                                                      \
-    "  WHEN " IS_AS_OLD_AS_DEFAULT_SQL " THEN false"                                                         \
+    " WHEN CASE WHEN " IS_AS_OLD_AS_DEFAULT_SQL " THEN false"                                                \
+    "  WHEN d.xmin = birth.xmin AND a.xmin = birth.xmin"                                                     \
+    "   AND d.cmin::text::bigint <= birth.cmin::text::bigint + 1 THEN false"                                 \
     "  WHEN " HAS_FILLED_SQL " THEN true"                                                                    \
-    "  WHEN a.xmin = c.xmin THEN a.cmin::text::bigint > c.cmin::text::bigint AND NOT (a.atthasdef OR "       \
-    "a.attnotnull)"                                                                                          \
+    "  WHEN a.xmin = c.xmin THEN a.cmin::text::bigint > c.cmin::text::bigint"                                \
+    "   AND NOT (a.atthasdef OR a.attnotnull)"                                                               \
     "  ELSE age(a.xmin) BETWEEN 0 AND age(c.xmin) AND (a.xmin = d.xmin) IS NOT TRUE END THEN 2 ELSE 3 END"
 
 /* Transactions do not commit in the order of their IDs, so the ID of a change settles nothing. But those
  * below the slot's catalog_xmin had ended before any change that the slot can still send. */
 static int query_attributes(struct postgres *db, const char *slot, const struct cdc_table *table,
                             struct cdc_attributes *attributes, struct connect_error *error) {
-    enum { NAME, IS_DROPPED, VERSION, PAST, IS_SETTLED, IS_OPTIONAL, LSN, IS_TABLE_SETTLED, IS_LATE, KIND };
+    enum { NAME, VERSION, PAST, IS_OLD, IS_INHERITED, IS_TABLE_SETTLED, IS_LATE, KIND, HAS_CHILDREN, LSN };
     *attributes = (struct cdc_attributes){0};
 
-    const char *has_column_list = "EXISTS (SELECT FROM pg_publication_rel WHERE prrelid = a.attrelid"
-                                  " AND a.attnum <> ALL (prattrs::int2[]))";
+    /* A dropped table gives one row, which has only the LSN. */
     struct pg_result *result;
     int rc = cdc_query(
         db, &result, error,
         "WITH slot AS (SELECT max(age(catalog_xmin)) AS slot_age FROM pg_replication_slots"
         " WHERE slot_name = '%s') "
-        "SELECT a.attname, a.attisdropped, a.xmin, " PAST_SQL ","
-        " (a.xmin = birth.xmin AND a.cmin = birth.cmin) OR age(a.xmin) NOT BETWEEN 0 AND slot_age,"
-        " a.attisdropped OR a.attgenerated <> '' OR %s, " CDC_WAL_END_SQL ","
+        "SELECT CASE WHEN NOT a.attisdropped THEN a.attname END, a.xmin, " PAST_SQL ","
+        " age(a.xmin) NOT BETWEEN 0 AND slot_age, a.attinhcount > 0,"
         " c.xmin = birth.xmin OR age(c.xmin) NOT BETWEEN 0 AND slot_age,"
         " EXISTS (SELECT FROM pg_publication_rel p WHERE prrelid = c.oid AND NOT p.xmin = birth.xmin),"
-        " c.relkind "
-        "FROM pg_attribute a JOIN pg_attribute birth USING (attrelid) JOIN pg_class c ON c.oid = attrelid"
-        " LEFT JOIN pg_attrdef d ON adrelid = c.oid AND adnum = a.attnum, slot "
-        "WHERE attrelid = %u AND a.attnum > 0 AND birth.attnum = -1 ORDER BY a.attnum",
-        slot, db->pq.serverVersion(db->conn) >= 150000 ? has_column_list : "false", table->id);
+        " c.relkind, c.relkind = 'p' OR c.relhassubclass, " CDC_WAL_END_SQL " "
+        "FROM slot LEFT JOIN (pg_attribute a JOIN pg_attribute birth USING (attrelid)"
+        "  JOIN pg_class c ON c.oid = attrelid LEFT JOIN pg_attrdef d ON adrelid = c.oid AND adnum = "
+        "a.attnum)"
+        " ON attrelid = %u AND a.attnum > 0 AND birth.attnum = -1 ORDER BY a.attnum",
+        slot, table->id);
     if (rc) return rc;
 
-    for (int row = 0; row < db->pq.ntuples(result); row++) {
+    attributes->lsn = postgres_number(db, result, 0, LSN);
+    attributes->is_dropped = !*postgres_text(db, result, 0, KIND);
+    attributes->is_table_settled = postgres_bool(db, result, 0, IS_TABLE_SETTLED);
+    attributes->is_published_late = postgres_bool(db, result, 0, IS_LATE);
+    attributes->is_partitioned = *postgres_text(db, result, 0, KIND) == 'p';
+    attributes->has_children = postgres_bool(db, result, 0, HAS_CHILDREN);
+
+    for (int row = 0; !attributes->is_dropped && row < db->pq.ntuples(result); row++) {
+        const char *name = postgres_text(db, result, row, NAME);
         struct cdc_attribute attribute = {
+            .name = *name ? xstrdup(name) : NULL,
             .version = postgres_number(db, result, row, VERSION),
             .past = (enum cdc_past)postgres_number(db, result, row, PAST),
-            .is_settled = postgres_bool(db, result, row, IS_SETTLED),
-            .is_optional = postgres_bool(db, result, row, IS_OPTIONAL),
+            .is_inherited = postgres_bool(db, result, row, IS_INHERITED),
         };
-        if (!postgres_bool(db, result, row, IS_DROPPED))
-            attribute.name = xstrdup(postgres_text(db, result, row, NAME));
-        attributes->lsn = postgres_number(db, result, row, LSN);
-        attributes->is_table_settled = postgres_bool(db, result, row, IS_TABLE_SETTLED);
-        attributes->is_published_late = postgres_bool(db, result, row, IS_LATE);
-        attributes->is_partitioned = *postgres_text(db, result, row, KIND) == 'p';
+        attribute.is_settled = attribute.past == CDC_AS_CREATED || postgres_bool(db, result, row, IS_OLD);
+        attribute.is_unchanged = attribute.is_settled;
         vec_push(attributes, attribute);
     }
     db->pq.clear(result);
@@ -131,12 +133,13 @@ static void settle_attributes(struct cdc_attributes *attributes, uint32_t table_
         }
 
         struct sighting *first = hashmap_get(seen, &now.key, sizeof now.key);
+        attribute->is_unchanged = first && first->version == now.version;
         if (!first) {
             first = xmalloc(sizeof *first);
-            *first = now;
+            first->key = now.key;
             hashmap_put(seen, &first->key, sizeof first->key, first);
         }
-        if (first->version != now.version) *first = now;
+        if (!attribute->is_unchanged) *first = now;
         attribute->is_settled = first->lsn < change_lsn;
     }
 }
@@ -147,64 +150,88 @@ int cdc_attributes_find(const struct cdc_attributes *attributes, const char *nam
     return 0;
 }
 
-bool cdc_attributes_look_detached(const struct cdc_attributes *attributes) {
-    bool has_altered = false;
-    for (int at = 0; at < attributes->n; at++) {
-        if (attributes->at[at].is_settled) return false;
-        has_altered |= attributes->at[at].past != CDC_AS_CREATED;
+const char *cdc_attributes_name(const struct cdc_attributes *attributes, int64_t number) {
+    return number >= 1 && number <= attributes->n ? attributes->at[number - 1].name : NULL;
+}
+
+int cdc_attributes_guess_parents(struct postgres *db, const struct cdc_settings *settings,
+                                 const struct cdc_attributes *attributes, struct cdc_table *table,
+                                 struct connect_error *error) {
+    struct strbuf sql;
+    strbuf_init(&sql, CDC_SQL_MAX);
+    strbuf_addf(&sql,
+                "SELECT c.oid, nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
+                " JOIN pg_attribute birth ON birth.attrelid = c.oid AND birth.attnum = -1 "
+                "WHERE relkind IN ('r', 'p') AND NOT relispartition AND c.oid >= 16384 AND c.oid <> %u"
+                " AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0"
+                "  AND attgenerated = '' AND xmin = birth.xmin AND cmin = birth.cmin AND attname NOT IN (''",
+                table->id);
+    for (int place = 0; place < table->columns_n; place++) {
+        int number = cdc_attributes_find(attributes, table->columns[place].name);
+        if (number && attributes->at[number - 1].past == CDC_AS_CREATED) continue;
+        strbuf_adds(&sql, ", ");
+        postgres_add_text(&sql, kstr_of(table->columns[place].name));
     }
-    return has_altered;
+    strbuf_adds(&sql, "))");
+
+    struct pg_result *result;
+    int rc = cdc_query_buffer(db, &sql, &result, error);
+    if (rc) return rc;
+
+    for (int row = 0; row < db->pq.ntuples(result); row++) {
+        const char *schema = postgres_text(db, result, row, 1), *name = postgres_text(db, result, row, 2);
+        if (cdc_settings_may_hide_in(settings, schema, name))
+            cdc_table_add_parent(table, (uint32_t)postgres_number(db, result, row, 0), schema, name);
+    }
+    db->pq.clear(result);
+    return 0;
 }
 
 /* ---- the columns of a change ---- */
 
-bool cdc_attributes_may_have_had_name(const struct cdc_attributes *attributes,
-                                      const struct cdc_attribute *attribute, const char *name) {
-    if (attribute->is_settled) return attribute->name && !strcmp(attribute->name, name);
+bool cdc_attributes_may_have_had_name(const struct cdc_attributes *attributes, int64_t number,
+                                      const char *name) {
+    ASSERT(number > 0);
+    if (number > attributes->n) return attributes->are_unknown;
+
+    const struct cdc_attribute *attribute = &attributes->at[number - 1];
+    if (attribute->is_settled || attribute->past == CDC_AS_ADDED)
+        return attribute->name && !strcmp(attribute->name, name);
 
     int namesake = cdc_attributes_find(attributes, name);
     return !namesake || !attributes->at[namesake - 1].is_settled;
 }
 
-/* Do the columns after this place find attributes after this number? */
-static bool leaves_room(const struct cdc_attributes *attributes, const struct cdc_table *table, int place,
-                        int number) {
-    place++;
-    for (int at = number; at < attributes->n && place < table->columns_n; at++)
-        place +=
-            cdc_attributes_may_have_had_name(attributes, &attributes->at[at], table->columns[place].name);
-    return place == table->columns_n;
+/* Do the columns [place, end) find attributes among [at, last), in their order? A change may lack any
+ * attribute, because it may have been generated or unpublished then. */
+static bool find_attributes(const struct cdc_attributes *attributes, int at, int last,
+                            const struct cdc_table *table, int place, int end) {
+    for (; at < last && place < end; at++)
+        place += cdc_attributes_may_have_had_name(attributes, at + 1, table->columns[place].name);
+    return place == end;
 }
 
 bool cdc_attributes_may_be(const struct cdc_attributes *attributes, const struct cdc_table *table, int place,
                            int64_t number) {
-    ASSERT(place < table->columns_n && number > 0);
+    ASSERT(place < table->columns_n);
+    if (attributes->are_unknown) return true;
     if (!table->change_lsn) return table->columns[place].number == number;
-    if (number > attributes->n) return attributes->are_unknown;
+    if (!cdc_attributes_may_have_had_name(attributes, number, table->columns[place].name)) return false;
 
-    const struct cdc_attribute *attribute = &attributes->at[number - 1];
-    const char *name = table->columns[place].name;
-    if (attribute->is_settled) return cdc_attributes_may_have_had_name(attributes, attribute, name);
-
-    /* Its place is the count of the attributes before it that the change has. */
-    int fewest = 0, most = 0;
-    for (int at = 0; at < number - 1; at++) {
-        fewest += !attributes->at[at].is_optional;
-        most += attributes->at[at].name || !attributes->at[at].is_settled;
-    }
-    if (place < fewest || place > most || !cdc_attributes_may_have_had_name(attributes, attribute, name))
-        return false;
-    return fewest == most || leaves_room(attributes, table, place, (int)number);
+    return attributes->at[number - 1].is_settled ||
+           (find_attributes(attributes, 0, (int)number - 1, table, 0, place) &&
+            find_attributes(attributes, (int)number, attributes->n, table, place + 1, table->columns_n));
 }
 
-/* It does not if the table is dropped, or if a migration still waits for a synchronous standby. */
-static bool explains_columns(const struct cdc_attributes *attributes, const struct cdc_table *table) {
-    for (int place = 0; place < table->columns_n; place++) {
-        int number = place + 1;
-        while (number <= attributes->n && !cdc_attributes_may_be(attributes, table, place, number)) number++;
-        if (number > attributes->n) return false;
+int cdc_attributes_prove_number(const struct cdc_attributes *attributes, const struct cdc_table *table,
+                                int place) {
+    int only = 0;
+    for (int number = place + 1; number <= attributes->n; number++) {
+        if (!cdc_attributes_may_be(attributes, table, place, number)) continue;
+        if (only) return 0;
+        only = number;
     }
-    return attributes->n > 0;
+    return only;
 }
 
 int cdc_attributes_read(struct postgres *db, const char *slot, const struct cdc_table *table,
@@ -214,12 +241,10 @@ int cdc_attributes_read(struct postgres *db, const char *slot, const struct cdc_
     if (rc) return rc;
 
     settle_attributes(attributes, table->id, seen, table->change_lsn);
-    if (explains_columns(attributes, table)) return 0;
-
-    cdc_attributes_free(attributes);
-    *attributes = (struct cdc_attributes){.are_unknown = true};
-    for (int place = 0; place < table->columns_n; place++)
-        vec_push(attributes,
-                 (struct cdc_attribute){xstrdup(table->columns[place].name), .past = CDC_UNCLEAR});
+    if (table->is_catalog_behind) attributes->is_dropped = false; /* it may just not be visible yet */
+    attributes->are_unknown =
+        attributes->is_dropped || table->is_catalog_behind ||
+        (table->change_lsn && !find_attributes(attributes, 0, attributes->n, table, 0, table->columns_n));
+    if (attributes->are_unknown) cdc_attributes_free(attributes);
     return 0;
 }

@@ -1,9 +1,9 @@
 /* Works out which of a table's attributes each column of a change may be. An attribute is a row of
  * pg_attribute: it keeps its number through every rename, and remains after DROP COLUMN. A change has no
- * numbers, only the names that its columns had at the time. Two facts connect them:
+ * numbers, only the names that its columns had at the time. Only these facts connect them:
  *
  * 1. A change has its columns in the order of their numbers.
- * 2. A settled attribute, which has not been altered since the change, had today's name.
+ * 2. An attribute that was never renamed, or has not been altered since the change, had today's name.
  *
  * The task's thread calls all of these. */
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SOURCE_ATTRIBUTES_H
@@ -19,8 +19,9 @@ struct cdc_attribute {
     char *name;      /* today; NULL: it is dropped */
     int64_t version; /* the transaction that has altered it last */
     enum cdc_past past;
-    bool is_settled;
-    bool is_optional; /* it is dropped or generated, or a publication's list of columns lacks it */
+    bool is_settled;   /* it has not been altered since the change */
+    bool is_unchanged; /* it has not been altered since we last read it */
+    bool is_inherited;
 };
 
 /* The attribute with the number N is at N - 1. */
@@ -28,9 +29,10 @@ struct cdc_attributes {
     VEC_OF(struct cdc_attribute);
     int64_t lsn;           /* the end of the WAL when they were read */
     bool is_table_settled; /* the table had today's name in all changes that the slot can still send */
-    bool is_partitioned;
+    bool is_partitioned, has_children;
     bool is_published_late; /* a publication got it after CREATE TABLE, so the slot may lack changes */
-    bool are_unknown; /* the catalog does not explain the change, so there is one for each of its columns */
+    bool is_dropped;        /* the table is, so there are no attributes */
+    bool are_unknown;       /* the catalog does not explain the change, so any column may have any number */
 };
 
 /* `seen` keeps their versions from one call to the next; free it with hashmap_free_with_values. Errors are
@@ -44,15 +46,23 @@ int cdc_attributes_consult_partitions(struct postgres *db, uint32_t table_id,
 void cdc_attributes_free(struct cdc_attributes *attributes);
 /* The number that has this name today, or 0. */
 int cdc_attributes_find(const struct cdc_attributes *attributes, const char *name);
+/* Today's name of this number. NULL: it is dropped, or not known. */
+const char *cdc_attributes_name(const struct cdc_attributes *attributes, int64_t number);
 
-/* May their table have left a parent? That alters all its columns. */
-bool cdc_attributes_look_detached(const struct cdc_attributes *attributes);
+/* For a new table that may have left a parent unseen, which alters each inherited column. Adds as parents
+ * all tables whose columns it may have inherited, if the settings might hide a column there. */
+int cdc_attributes_guess_parents(struct postgres *db, const struct cdc_settings *settings,
+                                 const struct cdc_attributes *attributes, struct cdc_table *table,
+                                 struct connect_error *error);
 
-/* May one of them have had this name at the time of the change? */
-bool cdc_attributes_may_have_had_name(const struct cdc_attributes *attributes,
-                                      const struct cdc_attribute *attribute, const char *name);
+/* May the attribute with this number have had this name at the time of the change? */
+bool cdc_attributes_may_have_had_name(const struct cdc_attributes *attributes, int64_t number,
+                                      const char *name);
 /* May the table's column with this index have this number? */
 bool cdc_attributes_may_be(const struct cdc_attributes *attributes, const struct cdc_table *table, int place,
                            int64_t number);
+/* The only number that this column can have, or 0. */
+int cdc_attributes_prove_number(const struct cdc_attributes *attributes, const struct cdc_table *table,
+                                int place);
 
 #endif

@@ -300,6 +300,7 @@ static int find_parents(struct postgres *db, const struct cdc_settings *settings
     for (int row = 0; row < db->pq.ntuples(result); row++)
         cdc_table_add_parent(table, (uint32_t)postgres_number(db, result, row, 0),
                              postgres_text(db, result, row, 1), postgres_text(db, result, row, 2));
+    vec_each (parent, &table->parents) parent->is_current = true;
     db->pq.clear(result);
     return 0;
 }
@@ -398,19 +399,28 @@ int cdc_describe_listed(struct postgres *db, const struct cdc_settings *settings
     return rc;
 }
 
-/* Today's row for the relation's i-th column, or -1. If no column has its name, but all are where they were,
- * it has been renamed. */
-static int find_column(const struct postgres *db, const struct pg_result *result,
-                       const struct pgoutput_relation *relation, int i) {
+/* Today's row with the name of the relation's i-th column, or -1. */
+static int find_namesake(const struct postgres *db, const struct pg_result *result,
+                         const struct pgoutput_relation *relation, int i) {
     int n = db->pq.ntuples(result);
     for (int step = 0; step < n; step++) {
         int row = (i + step) % n;
         if (!strcmp(postgres_text(db, result, row, COLUMN_NAME), relation->columns[i].name)) return row;
     }
+    return -1;
+}
 
-    if (n != relation->columns_n) return -1;
-    for (int k = 0; k < n; k++)
-        if (!strcmp(postgres_text(db, result, i, COLUMN_NAME), relation->columns[k].name)) return -1;
+/* Today's row for the relation's i-th column, or -1. If no column has its name, but all are where they were,
+ * it has been renamed. */
+static int find_column(const struct postgres *db, const struct pg_result *result,
+                       const struct pgoutput_relation *relation, int i) {
+    int row = find_namesake(db, result, relation, i);
+    if (row >= 0 || db->pq.ntuples(result) != relation->columns_n) return row;
+
+    for (int k = 0; k < relation->columns_n; k++) {
+        row = find_namesake(db, result, relation, k);
+        if (row >= 0 && row != k) return -1;
+    }
     return postgres_number(db, result, i, COLUMN_TYPE) == relation->columns[i].type ? i : -1;
 }
 

@@ -56,24 +56,27 @@ static int fail_protocol(const char *what, struct connect_error *error) {
 /* ---- tables ---- */
 
 /* A transaction is sent once its commit is on disk, and other sessions see it a moment later. It may have
- * created the table. A synchronous standby can make that moment long, and the wait has a limit: a table that
- * is not in the catalog only makes more of its columns optional. */
-static int wait_for_commit(struct cdc_changes *changes, struct connect_error *error) {
+ * created the table. A synchronous standby can make that moment long, so the wait has a limit. */
+static int wait_for_commit(struct cdc_changes *changes, struct cdc_table *table,
+                           struct connect_error *error) {
     struct postgres *db = changes->catalog;
 
-    for (int tries = 0; !changes->is_commit_visible && tries < VISIBILITY_TRIES; tries++) {
-        if (tries) clock_sleep_ms(VISIBILITY_PAUSE_MS);
-
+    while (!changes->is_commit_visible) {
         struct pg_result *result;
         int rc = cdc_query(db, &result, error,
-                           "SELECT FROM pg_locks WHERE transactionid = '%u' AND mode = 'ExclusiveLock'",
-                           changes->position.xid);
+                           "WITH locks AS (TABLE pg_locks) SELECT EXISTS (SELECT FROM locks"
+                           " WHERE virtualtransaction = own.virtualtransaction AND relation = %u"
+                           "  AND mode = 'AccessExclusiveLock') "
+                           "FROM locks own WHERE transactionid = '%u' AND mode = 'ExclusiveLock'",
+                           table->id, changes->position.xid);
         if (rc) return rc;
         changes->is_commit_visible = !db->pq.ntuples(result);
+        table->is_catalog_behind = !changes->is_commit_visible && postgres_bool(db, result, 0, 0);
         db->pq.clear(result);
-    }
 
-    changes->is_commit_visible = true;
+        if (changes->is_commit_visible || ++changes->visibility_tries >= VISIBILITY_TRIES) break;
+        clock_sleep_ms(VISIBILITY_PAUSE_MS);
+    }
     return 0;
 }
 
@@ -90,7 +93,7 @@ static int describe_table(struct cdc_changes *changes, struct relation *relation
     relation->message.len = message.len;
     if (!relation->message.s) return fail_protocol("a table that is too large", error);
 
-    int rc = wait_for_commit(changes, error);
+    int rc = wait_for_commit(changes, table, error);
     if (!rc) rc = cdc_describe_relation(changes->catalog, settings, described, table, error);
     if (!rc)
         rc = cdc_hidden_review(&changes->events->hidden, changes->catalog, table, settings, CDC_HIDDEN_CHECK,
@@ -219,6 +222,7 @@ static int add_begin(struct cdc_changes *changes, const struct pgoutput_message 
     now->xid = message->xid;
     now->time_us = message->time_us;
     changes->is_commit_visible = false;
+    changes->visibility_tries = 0;
     free(changes->origin);
     changes->origin = NULL;
 

@@ -28,6 +28,7 @@ struct cdc_changes {
     char *origin;                     /* replication origin of the transaction, or NULL */
     int64_t origin_lsn;
     bool is_commit_visible;
+    int visibility_tries; /* how often that was found to be false */
 };
 
 /* slot_lsn is the slot's confirmed position. Returns the LSN at which the server is to start. */

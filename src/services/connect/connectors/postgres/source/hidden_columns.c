@@ -1,5 +1,8 @@
-/* A review of a table first remembers what the catalog shows, and then checks the table's columns against its
- * own entries and those of its parents. An *entry* is one struct cdc_hidden_column. */
+/* An *entry* is one struct cdc_hidden_column. A review of a table has these steps:
+ *
+ * 1. The table and its parents get entries for what the catalog shows.
+ * 2. Each column of the table is in doubt if it may be an entry of one of them.
+ * 3. They get entries for the hidden names among those columns, and share their entries. */
 #include "services/connect/connectors/postgres/source/hidden_columns.h"
 
 #include <strings.h>
@@ -9,12 +12,15 @@
 #include "services/connect/connectors/postgres/source/masks.h"
 #include "services/connect/connectors/postgres/source/new_columns.h"
 
+enum { NAMES_TEXT = 500 };
+
 struct review {
     struct cdc_hidden_columns *hidden;
     struct postgres *db;
     const struct cdc_settings *settings;
     struct cdc_table *table;
-    bool is_parent; /* it is reviewed for the sake of its children, and `table` has no columns */
+    bool is_parent;  /* it is reviewed for the sake of its children, and `table` has no columns */
+    bool is_current; /* the catalog lists it as a parent of that child */
 
     struct cdc_attributes attributes;
     VEC(int) own; /* the table's entries, as indexes of hidden->all */
@@ -30,23 +36,26 @@ static void mark_changed(const struct review *review, struct cdc_hidden_column *
     entry->is_unstored = review->hidden->has_unstored = true;
 }
 
-/* What the settings would do to the column under its former name. */
+/* What the settings would do to the column under its former name. An entry of a parent is judged by the names
+ * of `heir`, which is otherwise NULL. */
 static enum cdc_protection former_protection(const struct cdc_settings *settings,
-                                             const struct cdc_hidden_column *entry) {
-    if (!entry->is_suspected) {
-        if (!entry->is_inherited &&
-            cdc_settings_omits_column(settings, entry->schema, entry->table, entry->name))
-            return CDC_HIDDEN;
-        return cdc_protection_of_name(settings, entry->schema, entry->table, entry->name);
+                                             const struct cdc_hidden_column *entry,
+                                             const struct cdc_table *heir) {
+    if (entry->is_suspected) {
+        /* Format 4 has some suspicions under the last part of their pattern. */
+        for (int i = 0; i < settings->hidden_names.n; i++) {
+            const struct cdc_hidden_name *pattern = &settings->hidden_names.at[i];
+            if (!strcmp(pattern->text, entry->name) || !strcasecmp(pattern->column, entry->name))
+                return CDC_HIDDEN;
+        }
+        return CDC_UNPROTECTED;
     }
 
-    /* Format 4 has some suspicions under the last part of their pattern. */
-    for (int i = 0; i < settings->hidden_names.n; i++) {
-        const struct cdc_hidden_name *pattern = &settings->hidden_names.at[i];
-        if (!strcmp(pattern->text, entry->name) || !strcasecmp(pattern->column, entry->name))
-            return CDC_HIDDEN;
-    }
-    return CDC_UNPROTECTED;
+    if (heir && !cdc_table_includes(heir, settings, entry->name)) return CDC_HIDDEN;
+    if (heir) return cdc_protection_in_table(heir, settings, entry->name);
+    if (!entry->is_inherited && cdc_settings_omits_column(settings, entry->schema, entry->table, entry->name))
+        return CDC_HIDDEN;
+    return cdc_protection_of_name(settings, entry->schema, entry->table, entry->name);
 }
 
 /* ---- remembering ---- */
@@ -75,11 +84,11 @@ static void keep_entry(struct review *review, int number, const struct cdc_paren
         entry = own_entry(review, review->own.n - 1);
         mark_changed(review, entry);
     }
-    if (review->is_parent && !entry->is_of_parent) mark_changed(review, entry);
-    entry->is_of_parent |= review->is_parent;
+    if (review->attributes.has_children && !entry->is_of_parent) mark_changed(review, entry);
+    entry->is_of_parent |= review->attributes.has_children;
 }
 
-/* Rule 1. Does nothing unless the settings hide that name, in the table or in one of its parents. */
+/* Does nothing unless the settings hide that name, in the table or in one of its parents. */
 static void remember(struct review *review, int number, const char *name) {
     const struct cdc_settings *settings = review->settings;
     struct cdc_table *table = review->table;
@@ -97,16 +106,20 @@ static void remember(struct review *review, int number, const char *name) {
             keep_entry(review, number, parent, name, false);
 }
 
-/* Rule 2. */
 static int remember_suspects(struct review *review, struct connect_error *error) {
     struct cdc_attributes *attributes = &review->attributes;
     struct cdc_seen_table *seen = cdc_hidden_find_table(review->hidden, review->table->id);
-    int64_t newest_table = review->hidden->newest_table;
+    int64_t newest_table = review->hidden->newest_table, last_column = seen->last_column;
 
-    /* The offsets lack a parent that is not captured, but its children have had the same columns. */
+    /* Older offsets lack a parent that is not captured, but its children have had the same columns. */
     if (review->is_parent && !review->is_new_table && !seen->last_column) seen->last_column = attributes->n;
 
     struct cdc_new_columns columns = {review->table, attributes, .history = CDC_NOT_HIDDEN_BEFORE};
+    for (int i = 0; i < review->own.n; i++) {
+        const struct cdc_hidden_column *entry = own_entry(review, i);
+        columns.has_hidden_column |=
+            cdc_protection_of_name(review->settings, entry->schema, entry->table, entry->name) == CDC_HIDDEN;
+    }
     if (!review->is_new_table) columns.last_seen = (int)seen->last_column;
     if (newest_table == CDC_INHERITED_CONNECTOR)
         columns.history = CDC_TAKEN_OVER;
@@ -126,62 +139,53 @@ static int remember_suspects(struct review *review, struct connect_error *error)
         vec_free(&suspects);
     }
 
-    if (!rc && !attributes->are_unknown) seen->last_column = attributes->n;
-    return rc;
-}
+    if (rc || attributes->are_unknown) return rc;
 
-static bool may_have_hidden_column(const struct cdc_settings *settings, const struct cdc_parent *parent) {
-    for (int i = 0; i < settings->hidden_names.n; i++)
-        if (cdc_hidden_name_may_cover(&settings->hidden_names.at[i], parent->schema, parent->name))
-            return true;
-    return false;
-}
-
-/* A parent that has no hidden column yet may get one, and lose this child, before our next review. */
-static void remember_parents(const struct review *review) {
-    struct cdc_seen_table *seen = cdc_hidden_find_table(review->hidden, review->table->id);
-    vec_each (parent, &review->table->parents) {
-        bool is_in_catalog = parent->id != 0;
-        if (is_in_catalog && may_have_hidden_column(review->settings, parent) &&
-            cdc_seen_table_add_parent(seen, parent->id, parent->schema, parent->name))
-            seen->has_unstored_parents = review->hidden->has_unstored = true;
-    }
-}
-
-/* A table that still exists shows its own renames, so it needs only the names of these parents. A dropped one
- * does not, so their columns are reviewed too. */
-static void add_seen_parents(struct review *review, struct cdc_seen_table *child) {
-    vec_each (parent, &child->parents)
-        cdc_table_add_parent(review->table, review->attributes.are_unknown ? parent->id : 0, parent->schema,
-                             parent->name);
+    /* The fingerprints store this too, but only for captured tables. */
+    if (review->is_parent && last_column != attributes->n)
+        seen->is_unstored = review->hidden->has_unstored = true;
+    seen->last_column = attributes->n;
+    return 0;
 }
 
 /* A column stays hidden if its table leaves a parent, or if the parent is renamed. The catalog does not say
- * where a dropped or detached table has belonged, so a new one counts as a child of every parent. */
-static void add_former_parents(struct review *review) {
+ * where a dropped or detached table has belonged, so a new one counts as a child of each possible parent. */
+static int add_former_parents(struct review *review, struct connect_error *error) {
     struct cdc_table *table = review->table;
+    struct cdc_seen_table *seen = cdc_hidden_find_table(review->hidden, table->id);
+
+    /* A parent that has no hidden column yet may get one, and lose this child, before our next review. */
+    vec_each (parent, &table->parents)
+        if (cdc_settings_may_hide_in(review->settings, parent->schema, parent->name) &&
+            cdc_seen_table_add_parent(seen, parent->id, parent->schema, parent->name))
+            seen->has_unstored_parents = review->hidden->has_unstored = true;
+
+    const struct cdc_attributes *attributes = &review->attributes;
+    bool is_unknown = attributes->are_unknown;
     bool may_have_left = review->is_new_table && review->hidden->newest_table != CDC_NEW_CONNECTOR &&
                          !review->is_parent && !table->parents.n &&
-                         cdc_attributes_look_detached(&review->attributes);
+                         (!attributes->n || attributes->at[0].past != CDC_AS_CREATED);
+    int rc = 0;
+    if (may_have_left)
+        rc = cdc_attributes_guess_parents(review->db, review->settings, attributes, table, error);
 
-    if (may_have_left && review->attributes.are_unknown) {
-        hashmap_each (struct cdc_seen_table, seen, &review->hidden->tables) add_seen_parents(review, seen);
-    } else if (!review->is_new_table && !review->is_parent) {
-        add_seen_parents(review, cdc_hidden_find_table(review->hidden, table->id));
-    }
+    /* A table that still exists shows its own renames, so it needs only the names of these parents. */
+    vec_each (parent, &seen->parents)
+        cdc_table_add_parent(table, is_unknown ? parent->id : 0, parent->schema, parent->name);
 
     vec_each (entry, &review->hidden->all) {
         bool names_parent = entry->table_id == table->id && entry->is_inherited;
         vec_each (parent, &table->parents) names_parent |= entry->table_id == parent->id;
 
-        if (may_have_left && entry->is_of_parent && entry->table_id != table->id)
-            cdc_table_add_parent(table, (uint32_t)entry->table_id, entry->schema, entry->table);
-        else if (names_parent)
+        if (names_parent)
             cdc_table_add_parent(table, 0, entry->schema, entry->table);
+        else if (may_have_left && is_unknown && entry->is_of_parent) /* it may be dropped too */
+            cdc_table_add_parent(table, (uint32_t)entry->table_id, entry->schema, entry->table);
     }
+    return rc;
 }
 
-/* Reads the catalog, and remembers what it shows. Call end_review after an error too. */
+/* Step 1. Call end_review after an error too. */
 static int begin_review(struct review *review, struct connect_error *error) {
     struct cdc_hidden_columns *hidden = review->hidden;
     struct cdc_attributes *attributes = &review->attributes;
@@ -194,23 +198,23 @@ static int begin_review(struct review *review, struct connect_error *error) {
     if (rc) return rc;
 
     /* A table may have been created and dropped between two reads of the catalog. */
-    bool was_seen = cdc_hidden_find_table(hidden, table->id)->last_column || review->own.n;
+    bool was_seen = cdc_hidden_find_table(hidden, table->id)->last_column;
     review->is_new_table = table->id > hidden->newest_table || (attributes->are_unknown && !was_seen);
-    remember_parents(review);
-    add_former_parents(review);
-    for (int at = 0; review->settings->columns.include.n && at < attributes->n; at++) {
-        const char *name = attributes->at[at].name;
-        review->has_included |= name && cdc_table_includes(table, review->settings, name);
-    }
+    rc = add_former_parents(review, error);
+    if (rc) return rc;
 
-    for (int at = 0; !attributes->are_unknown && at < attributes->n; at++)
+    vec_each (attribute, attributes)
+        if (attribute->name && review->settings->columns.include.n)
+            review->has_included |= cdc_table_includes(table, review->settings, attribute->name);
+    for (int at = 0; at < attributes->n; at++)
         if (attributes->at[at].name) remember(review, at + 1, attributes->at[at].name);
 
-    /* DROP COLUMN waits for the table's writers, so no change that commits after we saw it has the column. */
+    /* DROP waits for the table's writers, so no change that commits after we saw it has the column. */
     for (int i = 0; i < review->own.n; i++) {
         struct cdc_hidden_column *entry = own_entry(review, i);
-        if (entry->dropped_lsn || entry->number > attributes->n || attributes->at[entry->number - 1].name)
-            continue;
+        bool is_gone = attributes->is_dropped ||
+                       (entry->number <= attributes->n && !attributes->at[entry->number - 1].name);
+        if (entry->dropped_lsn || !is_gone) continue;
         entry->dropped_lsn = attributes->lsn;
         mark_changed(review, entry);
     }
@@ -223,191 +227,213 @@ static void end_review(struct review *review) {
     if (review->is_parent) cdc_table_destroy(review->table);
 }
 
-/* ---- checking ---- */
+/* ---- the rule ---- */
 
-/* A hash of the names up to that place. Every reader of JSON keeps 53 bits. */
-static int64_t layout_up_to(const struct cdc_table *table, int place) {
-    uint64_t layout = 0;
-    for (int i = 0; i <= place; i++)
-        layout = hash_bytes(table->columns[i].name, strlen(table->columns[i].name), layout) >> 11;
-    return (int64_t)layout;
+/* May the child's attribute `number`, which a change calls `name`, be the parent's attribute `original`? */
+static bool may_be_inherited(const struct review *child, int64_t number, const char *name,
+                             const struct review *parent, int64_t original) {
+    /* A child has its parent's names, but not its numbers. */
+    const char *today = cdc_attributes_name(&child->attributes, number);
+    int namesake = today ? cdc_attributes_find(&parent->attributes, today) : 0;
+    if (namesake && namesake == original) return true;
+
+    /* While the child is attached, each column of the parent has its namesake there. */
+    bool is_attached = parent->is_current && !child->attributes.are_unknown;
+    if (is_attached && (namesake || cdc_attributes_name(&parent->attributes, original))) return false;
+    return cdc_attributes_may_have_had_name(&parent->attributes, original, name);
 }
 
-/* A dropped table leaves no numbers. Its column is then taken to be where we last saw it, if the names up to
- * that place are the same. */
-static bool may_be_own(const struct review *review, const struct cdc_hidden_column *entry, int place) {
+/* May the table's column be the attribute `original` of `owner`, which is the same review or a parent's? */
+static bool may_be(const struct review *review, int place, const struct review *owner, int64_t original) {
+    const struct cdc_attributes *attributes = &review->attributes;
     const struct cdc_table *table = review->table;
-    if (!review->attributes.are_unknown || !entry->layout)
-        return cdc_attributes_may_be(&review->attributes, table, place, entry->number);
+    if (owner == review) return cdc_attributes_may_be(attributes, table, place, original);
 
-    for (int last = 0; !entry->dropped_lsn && last < table->columns_n; last++)
-        if (layout_up_to(table, last) == entry->layout) return place == last;
-    return place < entry->number;
-}
-
-static bool has_entry(const struct review *review, const char *name) {
-    for (int i = 0; i < review->own.n; i++)
-        if (!strcmp(own_entry(review, i)->name, name)) return true;
+    const char *name = table->columns[place].name;
+    if (attributes->are_unknown) return may_be_inherited(review, 0, name, owner, original);
+    for (int number = place + 1; number <= attributes->n; number++)
+        if (cdc_attributes_may_be(attributes, table, place, number) &&
+            may_be_inherited(review, number, name, owner, original))
+            return true;
     return false;
 }
 
-static bool has_column(const struct cdc_table *table, const char *name) {
-    for (int place = 0; name && place < table->columns_n; place++)
-        if (!strcmp(table->columns[place].name, name)) return true;
-    return false;
-}
+/* The columns that would expose an entry. */
+struct doubts {
+    bool *has_place;
+    const struct cdc_hidden_column *entry; /* the first such entry, or NULL */
+    int likeliest;                         /* its place, if the fewest columns were dropped */
+};
 
-/* A child has its parent's names, but not its numbers, and may be newer than a rename. */
-static bool may_be_inherited(const struct review *review, const struct review *parent,
-                             const struct cdc_hidden_column *entry, int place) {
-    if (entry->number > parent->attributes.n) return false;
-
-    const struct cdc_attribute *original = &parent->attributes.at[entry->number - 1];
-    const char *name = review->table->columns[place].name;
-    if (original->name && !strcmp(original->name, name)) return true;
-
-    /* A child that knows the former name has a number for it, unless another column has taken that name. */
-    int namesake = cdc_attributes_find(&parent->attributes, entry->name);
-    bool knows_name = (has_entry(review, entry->name) || has_column(review->table, entry->name)) &&
-                      (!namesake || namesake == entry->number);
-    bool has_vanished =
-        review->table->change_lsn && !knows_name && !has_column(review->table, original->name);
-    return has_vanished && cdc_attributes_may_have_had_name(&parent->attributes, original, name);
-}
-
-static int fail_exposed(const struct review *review, const struct cdc_hidden_column *entry,
-                        const struct cdc_column *column, struct connect_error *error) {
-    const struct cdc_table *table = review->table;
+/* Step 2, for the entries of one owner. */
+static void find_doubts(const struct review *review, const struct review *owner, struct doubts *doubts) {
     const struct cdc_settings *settings = review->settings;
+    const struct cdc_table *table = review->table;
 
+    for (int i = 0; i < owner->own.n; i++) {
+        /* A database that was restored to an earlier time may have a dropped column again. */
+        const struct cdc_hidden_column *entry = own_entry(owner, i);
+        bool was_dropped = entry->dropped_lsn && !cdc_attributes_name(&owner->attributes, entry->number) &&
+                           (!table->change_lsn || entry->dropped_lsn < table->change_lsn);
+        enum cdc_protection needed = former_protection(settings, entry, owner == review ? NULL : table);
+        if (was_dropped || needed == CDC_UNPROTECTED) continue;
+
+        for (int place = 0; place < table->columns_n; place++) {
+            struct cdc_column *column = &table->columns[place];
+            if (!may_be(review, place, owner, entry->number)) continue;
+
+            column->may_be_renamed_hidden |= needed == CDC_HIDDEN && strcmp(column->name, entry->name) != 0;
+            if (!cdc_table_includes(table, settings, column->name) ||
+                cdc_protection_in_table(table, settings, column->name) >= needed ||
+                cdc_table_matches(table, &settings->safe_columns, column->name))
+                continue;
+
+            doubts->has_place[place] = true;
+            if (!doubts->entry || (doubts->entry == entry && place < entry->number))
+                *doubts = (struct doubts){doubts->has_place, entry, place};
+        }
+    }
+}
+
+static const char *choose_remedy(const struct cdc_settings *settings, const struct cdc_hidden_column *entry,
+                                 const struct cdc_column *column) {
     bool is_masked =
         cdc_protection_of_name(settings, entry->schema, entry->table, entry->name) != CDC_UNPROTECTED &&
         cdc_patterns_find(&settings->columns.exclude, entry->schema, entry->table, entry->name) < 0;
-    const char *remedy = "Add that name to column.exclude.list.";
-    if (is_masked && column->type.kind == CDC_TEXT)
-        remedy = "Add that name to its mask.";
-    else if (settings->columns.include.n)
-        remedy = "Take that name out of column.include.list.";
 
-    if (entry->is_suspected)
-        return connect_fail(error, OE_INVALID,
-                            "A column that the pattern %s hides may have been renamed before the connector "
-                            "saw it, and may appear under the name %s.%s.%s. %s If it never had a hidden "
-                            "name, add it to column.safe.list instead, or remove an obsolete pattern.",
-                            entry->name, table->schema, table->name, column->name, remedy);
-    return connect_fail(error, OE_INVALID,
-                        "The hidden column %s.%s.%s may appear under the name %s.%s.%s. %s If that column's "
-                        "values may be sent, add it to column.safe.list instead.",
-                        entry->schema, entry->table, entry->name, table->schema, table->name, column->name,
-                        remedy);
+    if (is_masked && column->type.kind == CDC_TEXT) return "Add that name to its mask.";
+    if (settings->columns.include.n) return "Take that name out of column.include.list.";
+    return "Add that name to column.exclude.list.";
 }
 
-/* Checks the columns of `review` against an entry of `owner`, which is the same review or a parent's. */
-static int check_entry(const struct review *review, const struct review *owner,
-                       const struct cdc_hidden_column *entry, struct connect_error *error) {
-    const struct cdc_settings *settings = review->settings;
+static int fail_doubts(const struct review *review, const struct doubts *doubts,
+                       struct connect_error *error) {
     const struct cdc_table *table = review->table;
 
-    /* A database that was restored to an earlier time may have the column again. */
-    const struct cdc_attributes *attributes = &owner->attributes;
-    bool exists =
-        !attributes->are_unknown && entry->number <= attributes->n && attributes->at[entry->number - 1].name;
-    if (!exists && entry->dropped_lsn && entry->dropped_lsn < table->change_lsn) return 0;
+    struct strbuf others;
+    strbuf_init(&others, 2 * NAMES_TEXT);
+    for (int place = 0; place < table->columns_n && others.len < NAMES_TEXT; place++)
+        if (doubts->has_place[place] && place != doubts->likeliest)
+            strbuf_addf(&others, "%s%s", others.len ? ", " : " Decide in the same way about its columns ",
+                        table->columns[place].name);
+    if (others.len) strbuf_adds(&others, ".");
+    if (review->attributes.is_dropped) strbuf_adds(&others, " The table is dropped, so nothing is proven.");
 
-    enum cdc_protection needed = former_protection(settings, entry);
-    if (owner != review && !entry->is_suspected)
-        needed = cdc_protection_in_table(table, settings, entry->name);
-
-    /* The last possible place needs the fewest dropped columns, so it is the likeliest. */
-    for (int place = table->columns_n - 1; needed != CDC_UNPROTECTED && place >= 0; place--) {
-        const char *name = table->columns[place].name;
-        bool may_be = owner == review ? may_be_own(review, entry, place)
-                                      : may_be_inherited(review, owner, entry, place);
-        if (may_be && cdc_table_includes(table, settings, name) &&
-            cdc_protection_in_table(table, settings, name) < needed &&
-            !cdc_table_matches(table, &settings->safe_columns, name))
-            return fail_exposed(review, entry, &table->columns[place], error);
-    }
-    return 0;
+    const struct cdc_hidden_column *entry = doubts->entry;
+    const struct cdc_column *column = &table->columns[doubts->likeliest];
+    const char *remedy = choose_remedy(review->settings, entry, column);
+    if (entry->is_suspected)
+        connect_fail(error, OE_INVALID,
+                     "A column that the pattern %s hides may have been renamed before the connector saw it, "
+                     "and may appear under the name %s.%s.%s. %s If it never had a hidden name, add it to "
+                     "column.safe.list instead, or remove an obsolete pattern.%s",
+                     entry->name, table->schema, table->name, column->name, remedy, strbuf_str(&others));
+    else
+        connect_fail(error, OE_INVALID,
+                     "The hidden column %s.%s.%s may appear under the name %s.%s.%s. %s If that column's "
+                     "values may be sent, add it to column.safe.list instead.%s",
+                     entry->schema, entry->table, entry->name, table->schema, table->name, column->name,
+                     remedy, strbuf_str(&others));
+    strbuf_free(&others);
+    return OE_INVALID;
 }
 
-static int check_entries(const struct review *review, const struct review *owner,
-                         struct connect_error *error) {
-    int rc = 0;
-    for (int i = 0; !rc && i < owner->own.n; i++) rc = check_entry(review, owner, own_entry(owner, i), error);
-    return rc;
+/* A change's columns have the defaults of today's columns that they are guessed to be. A schema must not show
+ * the default of a hidden column by such a guess. */
+static void keep_proven_numbers(const struct review *review) {
+    struct cdc_table *table = review->table;
+
+    for (int place = 0; place < table->columns_n; place++) {
+        struct cdc_column *column = &table->columns[place];
+        int proven = cdc_attributes_prove_number(&review->attributes, table, place);
+        for (int i = 0; column->number != proven && i < review->own.n; i++)
+            if (own_entry(review, i)->number == column->number && !own_entry(review, i)->is_suspected)
+                column->default_expression = column->initial_value = NULL;
+        column->number = proven;
+    }
+}
+
+/* ---- learning from a change, and from relatives ---- */
+
+/* Step 3: a change may show a name that the catalog never had while we looked. This comes after step 2,
+ * because two columns of one change are never the same. */
+static void remember_columns(struct review *review) {
+    const struct cdc_attributes *attributes = &review->attributes;
+    const struct cdc_table *table = review->table;
+
+    for (int place = 0; place < table->columns_n; place++) {
+        const char *name = table->columns[place].name;
+        if (attributes->are_unknown) remember(review, place + 1, name);
+        for (int number = place + 1; number <= attributes->n; number++)
+            if (cdc_attributes_may_be(attributes, table, place, number)) remember(review, number, name);
+    }
+}
+
+/* One child may reveal a hidden name, and the parent keeps it for the others. A child keeps the parent's
+ * entries too, because it may have left by the time that its changes are read. */
+static void share_entries(struct review *child, struct review *parent) {
+    for (int i = 0; parent->attributes.has_children && i < child->own.n; i++) {
+        struct cdc_hidden_column entry = *own_entry(child, i);
+        const char *today = cdc_attributes_name(&child->attributes, entry.number);
+        if (former_protection(child->settings, &entry, child->table) == CDC_UNPROTECTED) continue;
+
+        for (int original = 1; original <= parent->attributes.n; original++) {
+            const char *name = cdc_attributes_name(&parent->attributes, original);
+            bool is_same = today ? name && !strcmp(name, today)
+                                 : may_be_inherited(child, 0, entry.name, parent, original);
+            if (is_same) keep_entry(parent, original, NULL, entry.name, entry.is_suspected);
+        }
+    }
+
+    for (int i = 0; i < parent->own.n; i++) {
+        struct cdc_hidden_column entry = *own_entry(parent, i);
+        const char *today = cdc_attributes_name(&parent->attributes, entry.number);
+        int number = today ? cdc_attributes_find(&child->attributes, today) : 0;
+
+        if (number && entry.is_suspected)
+            keep_entry(child, number, NULL, entry.name, true);
+        else if (number)
+            remember(child, number, entry.name);
+    }
 }
 
 /* ---- the review ---- */
 
-/* A pattern or a change may reveal a hidden name in one child only. The parent keeps it for the others. */
-static void pass_entry_up(const struct review *child, struct review *parent, struct cdc_hidden_column entry) {
-    const struct cdc_attributes *attributes = &parent->attributes;
-    bool exists = !child->attributes.are_unknown && entry.number <= child->attributes.n;
-    const char *today = exists ? child->attributes.at[entry.number - 1].name : NULL;
-    if (!entry.is_suspected &&
-        cdc_protection_in_table(child->table, child->settings, entry.name) == CDC_UNPROTECTED)
-        return;
+static int review_columns(struct review *review, enum cdc_hidden_purpose purpose,
+                          struct connect_error *error) {
+    struct cdc_table *table = review->table;
+    int rc = begin_review(review, error);
 
-    int number = cdc_attributes_find(attributes, today ?: entry.name);
-    if (number) keep_entry(parent, number, NULL, entry.name, entry.is_suspected);
-    if (today || !has_column(child->table, entry.name) || has_entry(parent, entry.name)) return;
-
-    for (int at = 0; at < attributes->n; at++)
-        if (cdc_attributes_may_have_had_name(attributes, &attributes->at[at], entry.name))
-            keep_entry(parent, at + 1, NULL, entry.name, false);
-}
-
-/* The child may have left the parent by the time that its changes are checked. */
-static void pass_entry_down(const struct review *parent, struct review *child,
-                            struct cdc_hidden_column entry) {
-    const char *today =
-        entry.number <= parent->attributes.n ? parent->attributes.at[entry.number - 1].name : NULL;
-    int number = today && !child->attributes.are_unknown ? cdc_attributes_find(&child->attributes, today) : 0;
-
-    if (number && entry.is_suspected)
-        keep_entry(child, number, NULL, entry.name, true);
-    else if (number)
-        remember(child, number, entry.name);
-}
-
-static int review_parent(struct review *child, struct cdc_parent about, enum cdc_hidden_purpose purpose,
-                         struct connect_error *error) {
-    struct review parent = {child->hidden, child->db, child->settings,
-                            cdc_table_create(about.id, about.schema, about.name, 'd'), .is_parent = true};
-    parent.table->change_lsn = child->table->change_lsn;
-    int rc = begin_review(&parent, error);
-
-    for (int i = 0; !rc && i < child->own.n; i++) pass_entry_up(child, &parent, *own_entry(child, i));
-    if (!rc && purpose == CDC_HIDDEN_CHECK) rc = check_entries(child, &parent, error);
-    for (int i = 0; !rc && i < parent.own.n; i++) pass_entry_down(&parent, child, *own_entry(&parent, i));
-    end_review(&parent);
-    return rc;
-}
-
-/* A change may show a name that the catalog never had while we looked. This comes after the check, because
- * two columns of one change are never the same. */
-static void remember_columns(struct review *review) {
-    const struct cdc_table *table = review->table;
-
-    for (int place = 0; place < table->columns_n; place++) {
-        int candidates = 0, last = 0;
-        for (int number = place + 1; number <= review->attributes.n; number++) {
-            if (!cdc_attributes_may_be(&review->attributes, table, place, number)) continue;
-            remember(review, number, table->columns[place].name);
-            candidates++;
-            last = number;
-        }
-
-        for (int i = 0; candidates == 1 && i < review->own.n; i++) {
-            struct cdc_hidden_column *entry = own_entry(review, i);
-            if (entry->number != last || (entry->layout && review->attributes.are_unknown)) continue;
-
-            int64_t layout = layout_up_to(table, place);
-            if (entry->layout != layout) mark_changed(review, entry);
-            entry->layout = layout;
-        }
+    VEC(struct review) parents = {0};
+    vec_each (about, &table->parents) {
+        if (rc || !about->id) continue;
+        struct review parent = {
+            review->hidden,    review->db,
+            review->settings,  cdc_table_create(about->id, about->schema, about->name, 'd'),
+            .is_parent = true, .is_current = about->is_current};
+        parent.table->change_lsn = table->change_lsn;
+        parent.table->is_catalog_behind = table->is_catalog_behind;
+        rc = begin_review(&parent, error);
+        vec_push(&parents, parent);
     }
+
+    if (!rc) {
+        struct doubts doubts = {xcalloc((size_t)table->columns_n + 1, sizeof(bool))};
+        find_doubts(review, review, &doubts);
+        vec_each (parent, &parents) find_doubts(review, parent, &doubts);
+        if (doubts.entry && purpose == CDC_HIDDEN_CHECK) rc = fail_doubts(review, &doubts, error);
+        free(doubts.has_place);
+    }
+    if (!rc) {
+        remember_columns(review);
+        vec_each (parent, &parents) share_entries(review, parent);
+        keep_proven_numbers(review);
+    }
+
+    vec_each (parent, &parents) end_review(parent);
+    vec_free(&parents);
+    end_review(review);
+    return rc;
 }
 
 int cdc_hidden_review(struct cdc_hidden_columns *hidden, struct postgres *db, struct cdc_table *table,
@@ -419,16 +445,10 @@ int cdc_hidden_review(struct cdc_hidden_columns *hidden, struct postgres *db, st
     bool has_sent_keys = hidden->newest_table == CDC_INHERITED_CONNECTOR ||
                          (seen->last_column && table->id <= hidden->newest_table);
 
-    struct review review = {hidden, db, settings, table};
-    int rc = begin_review(&review, error);
-    if (!rc && purpose == CDC_HIDDEN_CHECK) rc = check_entries(&review, &review, error);
-    if (!rc) remember_columns(&review);
-    vec_each (parent, &table->parents)
-        if (!rc && parent->id) rc = review_parent(&review, *parent, purpose, error);
-    end_review(&review);
-
+    int rc = review_columns(&(struct review){hidden, db, settings, table}, purpose, error);
     if (!rc) rc = cdc_table_choose_key(table, settings, error);
     if (rc) return rc;
+
     const struct cdc_column *exposed =
         cdc_hidden_keys_review(hidden, table, settings, purpose, has_sent_keys);
     return exposed && purpose == CDC_HIDDEN_CHECK ? cdc_fail_hidden_key(table, exposed, error) : 0;

@@ -1,11 +1,10 @@
-/* Masks and the lists of columns match names, so a rename would expose a hidden column. One rule prevents
- * that:
+/* Masks and the lists of columns match names, and a rename changes those. So a column is hidden by its number
+ * from the moment that it has, or may have had (new_columns.h), a hidden name. There is one rule:
  *
- * 1. A column that has had a hidden name stays hidden by its number, also in the tables that inherit it.
- * 2. A new column counts as hidden if it may have lost such a name before we saw it (new_columns.h).
+ *   A column is sent, in the value, the key or a header, only if it is proven not to be a hidden one.
  *
- * The task stops before it sends such a column, until the settings hide its new name or column.safe.list
- * approves it. attributes.h finds the numbers of a change's columns, and hidden_keys.h guards the key.
+ * attributes.h has the proofs. Otherwise the task stops, until the settings hide that name too or
+ * column.safe.list approves it. hidden_keys.h has the one exception, for keys that were being sent already.
  *
  * The task's thread calls all of these. Errors are OE_INVALID, or those of connection.h. */
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SOURCE_HIDDEN_COLUMNS_H
@@ -20,8 +19,7 @@ struct cdc_hidden_column {
     int64_t table_id, number;
     char *schema, *table, *name;
     int64_t dropped_lsn; /* it was gone by then, or 0 */
-    int64_t layout;      /* a hash of the names of the columns up to this one, when we last saw it; or 0 */
-    bool is_suspected;   /* it is hidden by rule 2, and `name` is the pattern that it may have matched */
+    bool is_suspected;   /* `name` is a pattern that it may have matched (new_columns.h) */
     bool is_inherited;   /* `schema` and `table` name a parent of its table */
     bool is_of_parent;   /* other tables inherit from its table */
     bool is_unstored;
@@ -29,7 +27,7 @@ struct cdc_hidden_column {
 
 struct cdc_seen_table {
     int64_t id;
-    int64_t last_column; /* the columns up to this number have been reviewed; the fingerprints store it */
+    int64_t last_column; /* the columns up to this number have been reviewed */
     char *key_columns;   /* those that keys may have (hidden_keys.c), or NULL */
     bool is_key_reviewed;
     bool is_unstored;

@@ -57,6 +57,7 @@ static void load_offset(struct cdc_hidden_columns *hidden, const struct jvalue *
     if (seen && !seen->key_columns) {
         seen->key_columns = xstrdup(key_columns);
         seen->is_key_reviewed = jvalue_is(jvalue_get(json, "reviewed"), J_TRUE);
+        jvalue_integer(jvalue_get(json, "last_column"), 0, NUMBER_MAX, &seen->last_column);
     }
 
     const char *schema = jvalue_text(jvalue_get(json, "schema"));
@@ -69,7 +70,6 @@ static void load_offset(struct cdc_hidden_columns *hidden, const struct jvalue *
     int64_t evidence = 0;
     jvalue_integer(jvalue_get(json, "evidence"), 0, INT64_MAX, &evidence);
     jvalue_integer(jvalue_get(json, "dropped_lsn"), 0, INT64_MAX, &column.dropped_lsn);
-    jvalue_integer(jvalue_get(json, "layout"), 0, INT64_MAX, &column.layout);
     column.schema = xstrdup(schema);
     column.table = xstrdup(table);
     column.name = xstrdup(name);
@@ -122,7 +122,6 @@ static const char *write_column(const struct cdc_hidden_column *column, struct a
     json_int(&json, "number", column->number);
     json_int(&json, "evidence", column->is_suspected ? EVIDENCE_OF_PATTERN : 0);
     json_int(&json, "dropped_lsn", column->dropped_lsn);
-    json_int(&json, "layout", column->layout);
     json_bool(&json, "is_inherited", column->is_inherited);
     json_bool(&json, "is_of_parent", column->is_of_parent);
     json_text(&json, "schema", column->schema);
@@ -197,9 +196,9 @@ int cdc_hidden_store(struct cdc_hidden_columns *hidden, struct source_batch *bat
         if (!seen->is_unstored) continue;
         seen->is_unstored = false;
 
-        const char *offset =
-            arena_printf(arena, "{\"oid\":%" PRId64 ",\"key_columns\":\"%s\",\"reviewed\":%s}", seen->id,
-                         seen->key_columns ?: "", seen->is_key_reviewed ? "true" : "false");
+        const char *offset = arena_printf(
+            arena, "{\"oid\":%" PRId64 ",\"key_columns\":\"%s\",\"reviewed\":%s,\"last_column\":%" PRId64 "}",
+            seen->id, seen->key_columns ?: "", seen->is_key_reviewed ? "true" : "false", seen->last_column);
         if (!add_offset(batch, arena_printf(arena, KEY_PARTITION, seen->id), offset))
             return cdc_fail_size(NULL, error);
     }

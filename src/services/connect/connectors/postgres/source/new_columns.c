@@ -7,7 +7,7 @@
 /* What a pattern matches in the table today. */
 enum match {
     MATCHES_NOTHING,
-    MATCHES_NEW_COLUMN, /* which may have taken the name from another */
+    MATCHES_NEW_COLUMN, /* or an altered one, which may have taken the name from another */
     MATCHES_OLD_COLUMN,
     NAMES_OLD_COLUMN, /* so it has matched no other: two columns never have one name at the same time */
 };
@@ -25,7 +25,7 @@ static enum match find_match(const struct cdc_new_columns *columns, const struct
         if (!matches_today(columns, pattern, at)) continue;
 
         enum match match = MATCHES_NEW_COLUMN;
-        if (at < columns->last_seen || attribute->past == CDC_AS_CREATED || attribute->is_settled)
+        if (attribute->is_settled || (at < columns->last_seen && attribute->is_unchanged))
             match = strcasecmp(attribute->name, pattern->column) ? MATCHES_OLD_COLUMN : NAMES_OLD_COLUMN;
         if (match > best) best = match;
     }
@@ -55,29 +55,46 @@ static bool is_suspect(const struct cdc_new_columns *columns, int at, enum match
     if (columns->history == CDC_TAKEN_OVER && attribute->is_settled) return is_missing && is_altered;
 
     if (is_missing) return true;
-    if (columns->history == CDC_NOT_HIDDEN_BEFORE || columns->attributes->are_unknown ||
-        is_new_child(columns))
+    if (columns->history == CDC_NOT_HIDDEN_BEFORE) return false;
+    if (is_new_child(columns) &&
+        (attribute->is_inherited || !attribute->name || !columns->table->parents.at[0].is_current))
         return false;
 
     bool may_lack_changes =
         columns->history == CDC_TAKEN_OVER || (!columns->last_seen && columns->attributes->is_published_late);
-    return is_altered || may_lack_changes || match == MATCHES_NEW_COLUMN;
+    return is_altered || may_lack_changes || (columns->has_hidden_column && match != MATCHES_OLD_COLUMN);
+}
+
+/* A table without attributes proves nothing, so one suspect puts all its columns in doubt. But a child that
+ * shows the pattern's column is judged by its parents. */
+static bool is_unproven_table_of(const struct cdc_new_columns *columns,
+                                 const struct cdc_hidden_name *pattern) {
+    const struct cdc_table *table = columns->table;
+    for (int place = 0; table->parents.n && place < table->columns_n; place++)
+        if (cdc_table_matches(table, &pattern->whole, table->columns[place].name)) return false;
+
+    return table->columns_n && !columns->has_hidden_column &&
+           cdc_hidden_name_is_for(pattern, table->schema, table->name);
 }
 
 int cdc_new_columns_find_suspects(const struct cdc_new_columns *columns, struct postgres *db,
                                   const struct cdc_hidden_name *pattern, struct cdc_numbers *suspects,
                                   struct connect_error *error) {
     const struct cdc_attributes *attributes = columns->attributes;
+
+    const struct cdc_table *table = columns->table;
+    if (attributes->are_unknown && is_unproven_table_of(columns, pattern))
+        vec_push(suspects, table->columns_n);
+
     enum match match = find_match(columns, pattern);
     if (columns->last_seen >= attributes->n || match == NAMES_OLD_COLUMN) return 0;
 
     /* The pattern may also name this table as it was called before. */
-    bool is_for_table = holds_for_table(columns, pattern, cdc_hidden_name_is_for);
-    bool may_be_renamed = columns->history != CDC_NOT_HIDDEN_BEFORE && !columns->last_seen &&
-                          !attributes->is_table_settled && !attributes->are_unknown;
+    bool may_be_renamed =
+        columns->history != CDC_NOT_HIDDEN_BEFORE && !columns->last_seen && !attributes->is_table_settled;
     int namesake = may_be_renamed ? cdc_attributes_find(attributes, pattern->column) : 0;
 
-    bool is_used = true;
+    bool is_for_table = holds_for_table(columns, pattern, cdc_hidden_name_is_for), is_used = true;
     if (match == MATCHES_NOTHING && (is_for_table || namesake)) {
         int rc = cdc_find_used_patterns(db, &pattern->whole, &is_used, error);
         if (rc) return rc;

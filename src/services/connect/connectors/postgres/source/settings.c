@@ -170,6 +170,12 @@ bool cdc_hidden_name_may_cover(const struct cdc_hidden_name *name, const char *s
            cdc_patterns_find(&name->head, schema, table, "anycolumn") >= 0;
 }
 
+bool cdc_settings_may_hide_in(const struct cdc_settings *settings, const char *schema, const char *table) {
+    for (int i = 0; i < settings->hidden_names.n; i++)
+        if (cdc_hidden_name_may_cover(&settings->hidden_names.at[i], schema, table)) return true;
+    return false;
+}
+
 static int read_masks(const struct connect_config *config, struct cdc_settings *settings,
                       struct cdc_problem *problem) {
     for (int i = 0; i < config->settings_n; i++) {

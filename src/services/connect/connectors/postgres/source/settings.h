@@ -109,6 +109,8 @@ struct kstr cdc_patterns_text(const struct cdc_patterns *patterns, int index);
 bool cdc_hidden_name_is_for(const struct cdc_hidden_name *name, const char *schema, const char *table);
 /* Might it match a column of this table, if that had the right name? In doubt, true. */
 bool cdc_hidden_name_may_cover(const struct cdc_hidden_name *name, const char *schema, const char *table);
+/* The same for all patterns of the masks and of column.exclude.list. */
+bool cdc_settings_may_hide_in(const struct cdc_settings *settings, const char *schema, const char *table);
 bool cdc_settings_is_signal_table(const struct cdc_settings *settings, const char *schema, const char *table);
 /* As in Debezium, the signal table is read whatever the lists say. */
 bool cdc_settings_has_table(const struct cdc_settings *settings, const char *schema, const char *table);

@@ -6,7 +6,9 @@
 
 struct cdc_column {
     const char *name;
-    int number; /* pg_attribute.attnum; for a change only a guess, or 0 (see attributes.h) */
+    /* pg_attribute.attnum, or 0. For a change it is a guess, until a review of hidden columns has left only
+     * what is proven. */
+    int number;
     struct cdc_type type;
     const char *type_name; /* "VARCHAR"; NULL if the column has been dropped or altered since the change */
     bool is_optional;
@@ -17,6 +19,7 @@ struct cdc_column {
     const char *default_expression; /* as SQL, or NULL */
     const char *initial_value;      /* see hints.h; or NULL */
     bool is_altered;                /* it was added or altered after the table was created */
+    bool may_be_renamed_hidden;     /* it may be a column that is hidden under another name */
 
     /* Set by cdc_table_shape. */
     const char *field;
@@ -29,8 +32,9 @@ struct cdc_column {
 
 /* A table inherits from its parents or is their partition, at any level; or it may have been so before. */
 struct cdc_parent {
-    uint32_t id; /* 0: today's catalog does not list it under this name */
+    uint32_t id; /* 0: only its name matters */
     char *schema, *name;
+    bool is_current; /* today's catalog lists it as a parent */
 };
 
 struct cdc_table {
@@ -41,6 +45,7 @@ struct cdc_table {
     struct cdc_column *columns;
     int columns_n;
     int64_t change_lsn;      /* the commit of the change that it describes; 0: it is from the catalog */
+    bool is_catalog_behind;  /* that change's transaction has altered it, and is not visible yet */
     int primary_n, unique_n; /* columns of those indexes; `columns` may lack some of them */
     bool is_key_deferrable;  /* the primary key, or else that unique index */
 
