@@ -2,9 +2,10 @@
 
 import json
 
-from lib.case import case, equal, main, wait_for
-from lib.connect import JSON, TIMEOUT, ConnectNode
-from postgres_source.tools import logical_postgres, start
+from lib.case import case, check, equal, main, wait_for
+from lib.connect import JSON, PLAIN_JSON, TIMEOUT, ConnectNode
+from postgres_sink.tools import UPSERT
+from postgres_source.tools import config_of, logical_postgres, set_offset, start, stop, values_of
 
 PLAIN_VALUES = {"value.converter": JSON, "value.converter.schemas.enable": "false"}
 
@@ -81,6 +82,171 @@ def bounds_of_money_get_a_warning():
         start(node, database, "one")
         equal(node.wait_records("one.public.items", 1)[0]["headers"].get("__ottla.exact.fees"), None, "the header")
         node.wait_trace("one", "the bounds of an array")
+
+
+def wait_equal(node, database, table="items", copy="copy", columns="*"):
+    def are_equal():
+        return node.wait_running("sink") and database.rows(f"select {columns} from {table} order by 1") == database.rows(
+            f"select {columns} from {copy} order by 1"
+        )
+
+    wait_for(are_equal, f"{copy} to equal {table}", TIMEOUT, 0.1)
+
+
+@case(seconds=600, needs=())
+def plain_json_for_columns_with_another_scale_or_precision():
+    source = "id numeric(6,1), made timestamp(3), price numeric(10,2), at timestamp(3), fine timestamp, day date, clock time(3), prices numeric(5,1)[]"
+    target = "id numeric(8,3), made timestamp, price numeric(12,4), at timestamp, fine timestamp(3), day timestamp, clock time, prices numeric[]"
+    compared = "id::float, made, price::float, at, fine, day::date, clock, prices::float[]"
+    insert = "insert into items values ({}, '2026-01-02', 1299.99, '2026-03-04 05:06:07.089', '2026-03-04', '2026-03-04', '05:06', '{{1.5}}')".format
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows(f"create table items ({source}, primary key (id, made)); create table copy ({target}, primary key (id, made)); {insert(1.5)}")
+        start(node, database, "one", {"table.include.list": "public.items"})
+        create_sink(node, database, "one.public.items", PLAIN_JSON | UPSERT)
+        wait_equal(node, database, columns=compared)
+        database.rows(f"{insert(2.5)}; {insert(3.5)}; delete from items where id = 1.5; update items set id = 4.5 where id = 2.5")
+        wait_equal(node, database, columns=compared)
+        check("trace" not in node.wait_running("sink")[0], "a warning, although the records have their units")
+
+        # Debezium's records have no units.
+        stop(node, database, "one")
+        node.change("one", {"extended.headers.enabled": "false"})
+        node.resume("one")
+        database.rows("insert into items (id, made, price) values (5, '2026-01-02', 1)")
+        for column in ("price", "made"):
+            node.wait_trace("sink", f"what the numbers for the column {column} of")
+
+
+@case(seconds=600, needs=())
+def a_truncate_through_several_partitions_is_refused():
+    with logical_postgres() as database, ConnectNode() as node:
+        load = "insert into items select generate_series(1, 9)"
+        database.rows(f"create table items (id int primary key); create table copy (id int primary key); {load}")
+        start(node, database, "one", {"table.include.list": "public.items", "skipped.operations": "none", "topic.creation.default.partitions": "3",
+                                      "topic.creation.default.replication.factor": "1"})  # fmt: skip
+        create_sink(node, database, "one.public.items", PLAIN_JSON | UPSERT | {"truncate.enabled": "true"})
+        wait_equal(node, database)
+
+        database.rows(f"truncate items; {load}")
+        check("one.public.items has 3 partitions" in node.wait_failed("sink"), "the refusal")
+        equal(len(database.rows("table copy")), 9, "the rows of the copy")
+
+
+ITEMS = {"numeric": "1.5", "numeric(10,2)": "1.25", "numeric(5,-2)": "1200", "money": "1.25", "timestamp": "2026-01-02", "timestamp(3)": "2026-01-02",
+         "timestamptz": "2026-01-02", "date": "2026-01-02", "time": "10:00", "time(3)": "10:00", "timetz": "10:00+00", "interval": "1 hour",
+         "boolean": "t", "bit(1)": "1", "bit(3)": "101", "varbit": "101", "point": "(1,2)", "smallint": "1", "int": "1", "bigint": "1", "oid": "1",
+         "real": "1.5", "float8": "1.5", "text": "a", "bytea": "a", "uuid": "0" * 32, "jsonb": "1", "inet": "1.1.1.1", "mood": "ok",
+         "hstore": "a=>b", "circle": "<(1,2),3>", "int4range": "[1,2)"}  # fmt: skip
+AVRO = {"value.converter": "io.confluent.connect.avro.AvroConverter"}
+FORMATS = {
+    "avro": AVRO,
+    "avro_texts": AVRO | {"decimal.handling.mode": "string", "interval.handling.mode": "string", "time.precision.mode": "connect"},
+    "avro_doubles": AVRO | {"decimal.handling.mode": "double"},
+    "protobuf": {"value.converter": "io.confluent.connect.protobuf.ProtobufConverter"},
+    "plain": PLAIN_VALUES,
+    "plain_numbers": PLAIN_VALUES | {"value.converter.decimal.format": "NUMERIC"},
+}
+
+
+@case(seconds=900, needs=())
+def large_arrays_of_every_type_that_have_not_changed():
+    columns = ", ".join(f"c{i} {kind}[] not null" for i, kind in enumerate(ITEMS))
+    external = ", ".join(f"alter c{i} set storage external" for i in range(len(ITEMS)))
+    values = ", ".join(f"array_fill('{item}'::{kind}, '{{2100}}')" for kind, item in ITEMS.items())
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows(f"create extension hstore; create type mood as enum ('ok'); create table items (id int primary key, n int, {columns},"
+                      f"long numeric); alter table items {external}, alter long set storage external; create table copy (like items including all);"
+                      f"insert into items values (1, 0, {values}, repeat('7', 9000)::numeric)")  # fmt: skip
+
+        for name, settings in FORMATS.items():
+            unsent = {"column.exclude.list": "public.items.long"} if "doubles" in name else {}  # no double holds it
+            start(node, database, name, {"table.include.list": "public.items", **settings, **unsent})
+            converter = {key: value for key, value in settings.items() if key.startswith("value.")}
+            create_sink(node, database, f"{name}.public.items", PLAIN_JSON | UPSERT | converter)
+            wait_equal(node, database, columns="n")
+
+            database.rows("update items set n = n + 1")
+            wait_for(lambda name=name: node.wait_running(name) and len(node.records(f"{name}.public.items")) == 2, "the update", TIMEOUT, 0.1)
+            wait_equal(node, database)
+            stop(node, database, name)
+            node.delete("sink")
+
+
+@case(seconds=600, needs=())
+def the_full_identity_of_a_partitioned_table():
+    partition = "create table items_{0} partition of items_low for values in ({0})".format
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table items (id int primary key, v text) partition by range (id); alter table items replica identity full;"
+                      f"create table items_low partition of items for values from (0) to (9) partition by list (id); {partition(1)}")  # fmt: skip
+        warnings = node.warnings(config_of(database, "one"))
+        check("FULL for public.items_1." in str(warnings), f"the validation's warnings: {warnings}")
+        start(node, database, "one")
+        node.wait_trace("one", "REPLICA IDENTITY FULL for public.items_1.")
+
+        stop(node, database, "one")
+        database.rows("alter table items replica identity default")
+        node.change("one", {"replica.identity.autoset.values": "public.items:FULL"})
+        node.resume("one")
+        for number in (1, 2):
+            sql = f"select from pg_class where relname = 'items_{number}' and relreplident = 'f'"
+            wait_for(lambda sql=sql: database.rows(sql), "the partition's identity", TIMEOUT, 0.1)
+            database.rows(f"insert into items values ({number}, 'old'); update items set v = 'new' where id = {number}; {partition(number + 1)}")
+            equal(values_of(node.wait_records(f"one.public.items_{number}", 2))[1]["before"]["v"], "old", "the old row")
+
+
+@case(seconds=600, needs=())
+def a_skipped_record_without_its_large_value_gets_a_warning():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table items (id int primary key, v text); alter table items alter v set storage external;"
+                      "create table copy (like items including all); insert into items values (1, repeat('x', 9000))")  # fmt: skip
+        start(node, database, "one", {"table.include.list": "public.items"})
+        create_sink(node, database, "one.public.items", PLAIN_JSON | UPSERT | {"errors.tolerance": "all"})
+        wait_equal(node, database)
+
+        database.rows("update items set id = 2")
+        equal(node.wait_trace("sink", "lacks a row, because errors.tolerance has skipped")["state"], "RUNNING", "the task that warns")
+
+
+@case(seconds=600, needs=())
+def a_table_that_joins_the_lists_gets_a_warning():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table items (id int primary key); create table late (id int primary key); insert into items values (1)")
+        start(node, database, "one", {"table.include.list": "public.items"})
+        check("trace" not in node.wait_running("one")[0], "a warning for the first tables")
+        node.wait_records("one.public.items", 1)
+
+        node.change("one", {"table.include.list": "public.late"})
+        node.wait_trace("one", "public.late has joined the connector's lists")
+        database.rows("insert into late values (1)")
+        node.wait_records("one.public.late", 1)
+
+        node.change("one", {"table.include.list": "public.late,public.items"})
+        node.wait_trace("one", "public.items is back in the connector's lists")
+
+
+@case(seconds=600, needs=())
+def records_that_may_repeat_get_a_warning():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table items (id int primary key)")
+        start(node, database, "one")
+        lsn = int(database.rows("select pg_current_wal_lsn() - '0/0'")[0][0])
+
+        offsets = {"snapshot was interrupted": {"lsn": lsn, "snapshot": True, "last_snapshot_record": False},
+                   "an offset of Debezium": {"lsn": lsn, "lsn_commit": lsn, "lsn_proc": lsn, "txId": 700, "messageType": "UPDATE"}}  # fmt: skip
+        for words, offset in offsets.items():
+            stop(node, database, "one")
+            set_offset(node, "one", offset)
+            node.resume("one")
+            equal(node.wait_trace("one", words)["state"], "RUNNING", "the task that warns")
+
+
+@case(seconds=600, needs=())
+def a_generated_copy_of_a_hidden_column_gets_a_warning():
+    with logical_postgres(version=18) as database, ConnectNode() as node:
+        database.rows("create table items (id int primary key, pin text, shout text generated always as (upper(pin)) stored,"
+                      "twice int generated always as (2 * id) stored)")  # fmt: skip
+        start(node, database, "one", {"column.exclude.list": "public.items.pin"})
+        check("twice" not in node.wait_trace("one", "shout of public.items is sent, and is generated from the hidden")["trace"], "a harmless column")
 
 
 if __name__ == "__main__":

@@ -42,6 +42,8 @@ struct sink_task {
     int (*look_ahead)(struct sink_task *task, const struct connect_record *record,
                       bool (*replaces)(void *context, const struct connect_record *later), void *context,
                       struct connect_error *error);
+    /* Asks the cluster. After an error, return the result from put. */
+    int (*count_partitions)(struct sink_task *task, const char *topic, int *n, struct connect_error *error);
     /* Only for a sink that commits by itself. It fails if the partition has gone to another task: return the
      * result from put. */
     int (*commit)(struct sink_task *task, const struct sink_position *position, struct connect_error *error);

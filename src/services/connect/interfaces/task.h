@@ -22,6 +22,7 @@ static inline bool connect_trace_is_wait(const char *trace) {
 struct connect_pipeline {
     /* No transformation changes, hides or renames a field. */
     bool keeps_fields;
+    bool keeps_keys;     /* the same for the fields of keys */
     bool is_outbox;      /* each row is an event, which must not be sent twice */
     bool keeps_schemas;  /* consumers get the names and parameters of the fields' schemas */
     bool empties_arrays; /* a null array arrives as an empty one */

@@ -35,6 +35,7 @@ struct connect_pipeline connect_pipeline_of(const struct connect_connector *conn
     const struct connect_sink *sink = connector->sink;
     struct connect_pipeline pipeline = {
         .keeps_fields = true,
+        .keeps_keys = true,
         .keeps_schemas = keeps_schemas(values),
         .empties_arrays = has_class(&values->converter->plugin, "ProtobufConverter"),
         .keeps_nulls = sink && sink->keeps_nulls,
@@ -47,6 +48,7 @@ struct connect_pipeline connect_pipeline_of(const struct connect_connector *conn
     for (int i = 0; i < connector->stages_n; i++) {
         const struct connect_plugin *transform = &connector->stages[i].transform->plugin;
         pipeline.keeps_fields &= leaves_fields_alone(transform);
+        pipeline.keeps_keys &= !strstr(transform->class_name, "$Key");
         pipeline.is_outbox |= has_class(transform, "EventRouter");
     }
     return pipeline;

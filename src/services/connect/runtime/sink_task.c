@@ -11,6 +11,7 @@
 #include "services/connect/runtime/look_ahead.h"
 #include "services/connect/runtime/reports.h"
 #include "services/connect/runtime/sink_reader.h"
+#include "services/connect/runtime/topics.h"
 
 enum {
     /* A poll's records are put in slices, because they take more memory once they are converted. */
@@ -139,6 +140,10 @@ static int look_ahead(struct sink_task *task, const struct connect_record *recor
     const struct connect_input *input = find_input(state, &record->origin);
     ASSERT(input);
     return connect_look_ahead(&state->reader, input, replaces, context, error);
+}
+
+static int count_partitions(struct sink_task *task, const char *topic, int *n, struct connect_error *error) {
+    return connect_topic_count_partitions(state_of(task)->run, topic, n, error);
 }
 
 /* ---- reports ---- */
@@ -472,6 +477,7 @@ int connect_sink_task_run(struct connect_run *run, struct connect_error *error) 
     run->offered.refuse = refuse_record;
     run->offered.report = report_outcome;
     run->offered.look_ahead = look_ahead;
+    run->offered.count_partitions = count_partitions;
     run->offered.commit = commit_position;
     run->offered.next_offset = find_next_offset;
     run->offered.commit_topic = commit_positions;

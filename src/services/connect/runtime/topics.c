@@ -66,6 +66,17 @@ int connect_topic_ensure(struct connect_run *run, const char *topic, const struc
 }
 
 /* The key's choices are in the order of the enum. */
+int connect_topic_count_partitions(struct connect_run *run, const char *topic, int *n,
+                                   struct connect_error *error) {
+    struct metadata_response metadata;
+    int16_t code = ask_topics(&run->admin, (struct kstr[]){kstr_of(topic)}, 1, &metadata);
+    if (!code) code = metadata.topics_n == 1 ? metadata.topics->error_code : KERR_UNKNOWN_SERVER_ERROR;
+    if (code) return connect_run_fail_cluster(run, code, "describe the topic", topic, error);
+
+    *n = metadata.topics->partitions_n;
+    return 0;
+}
+
 enum compression connect_topic_compression(const struct connect_run *run) {
     return (enum compression)connect_config_choice(&run->connector->common,
                                                    "producer.override.compression.type");

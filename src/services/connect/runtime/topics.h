@@ -1,4 +1,5 @@
-/* The topics that a task writes to: a source's, and that of dead letters. Errors are those of data/error.h.
+/* A task's topics, mostly those that it writes to: a source's, and that of dead letters.
+ * Errors are those of data/error.h.
  * The task's thread. */
 #ifndef OTTLA_SERVICES_CONNECT_RUNTIME_TOPICS_H
 #define OTTLA_SERVICES_CONNECT_RUNTIME_TOPICS_H
@@ -12,6 +13,8 @@ int connect_topic_check_name(const struct connect_worker *worker, const char *to
 /* Creates the topic if it is missing, and returns when the task's client sees it. */
 int connect_topic_ensure(struct connect_run *run, const char *topic, const struct connect_new_topic *how,
                          struct connect_error *error);
+int connect_topic_count_partitions(struct connect_run *run, const char *topic, int *n,
+                                   struct connect_error *error);
 /* How the task's records are compressed. */
 enum compression connect_topic_compression(const struct connect_run *run);
 /* After a write: will the topic never take this record? Then *error says why. */

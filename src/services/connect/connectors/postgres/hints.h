@@ -24,6 +24,11 @@
 #define POSTGRES_EXACT_MARK "text="
 #define POSTGRES_EXACT_NULL "none"
 
+/* Without a schema, nothing says what the number of a decimal or a time counts. A header with this prefix and
+ * the field's name then does: "scale=2", "date", "time-ms", "time-us", "timestamp-ms" or "timestamp-us". */
+#define POSTGRES_UNIT_HEADER "__ottla.unit."
+#define POSTGRES_UNIT_SCALE "scale="
+
 /* The header's value, or NULL if the arena is full. `text` is null for null. `scale` is NULL unless the field
  * has decimals of a fixed scale. Pure. */
 const char *postgres_exact_write(struct kstr text, const struct connect_value *field, const int32_t *scale,

@@ -1,10 +1,13 @@
 #include "services/connect/connectors/postgres/placeholder.h"
 
+#include <float.h>
+#include <math.h>
 #include <openssl/evp.h>
 
 #include "base/base64.h"
 #include "base/json/json.h"
 #include "services/connect/connectors/postgres/hints.h"
+#include "services/connect/data/json.h"
 #include "services/connect/data/value.h"
 
 struct kstr postgres_placeholder_uuid(struct kstr placeholder, struct arena *arena) {
@@ -65,25 +68,77 @@ static bool is_placeholder_text(const struct postgres_placeholder *placeholder,
             kstr_equal(value->text, placeholder->hstore));
 }
 
-static bool is_number(const struct connect_value *value, int number) {
-    if (connect_type_is_real(value->type)) return value->real == number;
-    return connect_type_is_integer(value->type) && value->integer == number;
+/* The member of a struct with this index, or of JSON's object for it. NULL: it is not such a value. */
+static const struct connect_value *find_member(const struct connect_value *value, int32_t members,
+                                               int32_t index, const char *name) {
+    if (value->type == CONNECT_STRUCT && value->n == members) return &value->items[index];
+    if (value->type != CONNECT_MAP || value->n != 2 * members) return NULL;
+
+    const struct connect_value *key = &value->items[2 * index];
+    return key->type == CONNECT_STRING && kstr_is(key->text, name) ? key + 1 : NULL;
+}
+
+/* The number that an item of an array stands for, or NaN. */
+static double read_number(const struct connect_value *item) {
+    if (connect_type_is_integer(item->type)) return (double)item->integer;
+    if (connect_type_is_real(item->type)) return item->real;
+    if (item->type == CONNECT_NUMBER) return connect_json_read_real(item->text);
+    if (item->type == CONNECT_BYTES && item->text.len == 1) return (int8_t)item->text.s[0];
+
+    if (item->type == CONNECT_STRING && item->text.len == 4) {
+        struct strbuf bytes = {.limit = CONNECT_TEXT_MAX};
+        bool is_byte = !base64_decode(item->text.s, 4, &bytes) && bytes.len == 1;
+        double number = is_byte ? (int8_t)bytes.s[0] : (double)NAN;
+        strbuf_free(&bytes);
+        return number;
+    }
+
+    const struct connect_value *x = find_member(item, 4, 0, "x"); /* a point */
+    return x ? read_number(x) : (double)NAN;
+}
+
+static bool has_bytes_of(struct kstr placeholder, const struct connect_value *array) {
+    if (array->n != placeholder.len || !array->n) return false;
+
+    /* Decimals may arrive as numbers, which their scale has divided by a power of ten. */
+    double scale = round(log10((int8_t)placeholder.s[0] / read_number(array->items)));
+    if (!(fabs(scale) <= DBL_MAX_10_EXP) || !postgres_placeholder_survives_scale(placeholder, (int32_t)scale))
+        return false;
+
+    for (int32_t i = 0; i < array->n; i++)
+        if (!(fabs(read_number(&array->items[i]) * pow(10, scale) - (int8_t)placeholder.s[i]) < 1e-9))
+            return false;
+    return true;
+}
+
+static bool has_bits_of(struct kstr placeholder, const struct connect_value *array) {
+    if (array->n != 8 * (int64_t)placeholder.len || !array->n) return false;
+
+    for (int32_t i = 0; i < array->n; i++) {
+        const struct connect_value *item = &array->items[i];
+        if (item->type != CONNECT_BOOLEAN || item->boolean != postgres_placeholder_bit(placeholder, i))
+            return false;
+    }
+    return true;
 }
 
 bool postgres_is_placeholder(const struct postgres_placeholder *placeholder,
                              const struct connect_value *value) {
-    if (value->type != CONNECT_ARRAY && value->type != CONNECT_MAP)
-        return is_placeholder_text(placeholder, value);
+    if (!connect_type_has_items(value->type)) return is_placeholder_text(placeholder, value);
 
     const struct connect_value *items = value->items;
-    if (value->type == CONNECT_MAP) return value->n == 2 && is_placeholder_text(placeholder, &items[0]);
+    if (value->type == CONNECT_MAP && value->n == 2) return is_placeholder_text(placeholder, &items[0]);
+    if (value->type != CONNECT_ARRAY) {
+        /* A decimal of variable scale. */
+        const struct connect_value *scale = find_member(value, 2, 0, "scale");
+        const struct connect_value *unscaled = find_member(value, 2, 1, "value");
+        return scale && unscaled && connect_type_is_integer(scale->type) &&
+               (value->type == CONNECT_MAP || unscaled->type == CONNECT_BYTES) &&
+               is_placeholder_text(placeholder, unscaled);
+    }
+
     if (value->n == 1 && items[0].type == CONNECT_STRING && kstr_equal(items[0].text, placeholder->uuid))
         return true;
     if (value->n == 1 && postgres_is_placeholder(placeholder, &items[0])) return true;
-
-    /* An array of numbers has the placeholder's bytes. */
-    if (value->n != placeholder->text.len) return false;
-    for (int32_t i = 0; i < value->n; i++)
-        if (!is_number(&items[i], (int8_t)placeholder->text.s[i])) return false;
-    return true;
+    return has_bytes_of(placeholder->text, value) || has_bits_of(placeholder->text, value);
 }

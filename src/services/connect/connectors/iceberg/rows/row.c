@@ -514,7 +514,8 @@ static int write_line(struct iceberg_schema *schema, struct iceberg_row *row, st
     if (writer.has_placeholder)
         return connect_fail(error, OE_MALFORMED,
                             "The record has PostgreSQL's placeholder for a large value that has not changed, "
-                            "which would overwrite that value. Give the source table REPLICA IDENTITY FULL, "
+                            "which would overwrite that value. Give the source table, and each of its "
+                            "partitions, REPLICA IDENTITY FULL, "
                             "and update its rows or take a snapshot. Then set errors.tolerance=all until the "
                             "sink has passed the older records.");
     if (write_own_columns(schema->own, row, out, error)) return OE_MALFORMED;

@@ -216,7 +216,7 @@ static int fill_cell(struct pgsink_batch *batch, struct pgsink_row *row, const s
         if (!field->is_key && may_keep_values(batch->settings, change)) return 0;
         return connect_fail(error, OE_MALFORMED,
                             "the record has the placeholder for a large value that has not changed. Give the "
-                            "source's table REPLICA IDENTITY FULL");
+                            "source's table, and each of its partitions, REPLICA IDENTITY FULL");
     }
 
     *cell = field->is_key ? PGSINK_CELL_KEY : PGSINK_CELL_VALUE;
@@ -226,6 +226,8 @@ static int fill_cell(struct pgsink_batch *batch, struct pgsink_row *row, const s
     if (is_null && !exact.s) return field->is_key ? check_null_key(batch->settings, change, error) : 0;
 
     struct pgsink_printer printer = {.encoding = encoding,
+                                     .unit = field->unit,
+                                     .has_assumed_unit = &row->shape->table->columns[i].has_assumed_unit,
                                      .is_envelope = change->is_envelope,
                                      .type = column->type,
                                      .out = &batch->text,

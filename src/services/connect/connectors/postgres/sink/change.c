@@ -22,7 +22,7 @@ struct reading {
     const struct pgsink_settings *settings;
     const struct connect_record *record;
     struct connect_error *error;
-    bool has_exact_values;
+    bool has_exact_values, has_units;
 };
 
 void pgsink_change_init(struct pgsink_change *change) {
@@ -157,24 +157,31 @@ static int read_table_name(const struct reading *reading) {
 
 /* ---- fields ---- */
 
-struct kstr pgsink_field_of_header(const struct connect_header *header) {
-    const struct kstr prefix = KSTR(POSTGRES_EXACT_HEADER), name = header->name;
+static struct kstr field_after(const struct connect_header *header, struct kstr prefix) {
+    const struct kstr name = header->name;
     if (name.len < prefix.len || memcmp(name.s, prefix.s, (size_t)prefix.len) != 0 ||
         header->data.value.type != CONNECT_STRING)
         return KSTR_NULL;
     return (struct kstr){name.s + prefix.len, name.len - prefix.len};
 }
 
-static bool has_exact_values(const struct connect_record *record) {
+struct kstr pgsink_field_of_header(const struct connect_header *header) {
+    return field_after(header, KSTR(POSTGRES_EXACT_HEADER));
+}
+
+static bool has_hints(const struct connect_record *record, struct kstr prefix) {
     for (int i = 0; i < record->headers_n; i++)
-        if (pgsink_field_of_header(&record->headers[i]).s) return true;
+        if (field_after(&record->headers[i], prefix).s) return true;
     return false;
 }
 
-static struct kstr find_exact_value(const struct connect_record *record, struct kstr field) {
-    for (int i = 0; field.len > 0 && i < record->headers_n; i++)
-        if (kstr_equal(pgsink_field_of_header(&record->headers[i]), field))
-            return record->headers[i].data.value.text;
+/* The value of the header with this prefix and the field's name, or "". */
+static struct kstr find_hint(const struct connect_record *record, struct kstr prefix, struct kstr field) {
+    for (int i = 0; field.len > 0 && i < record->headers_n; i++) {
+        const struct connect_header *header = &record->headers[i];
+        if (header->name.len == prefix.len + field.len && kstr_equal(field_after(header, prefix), field))
+            return header->data.value.text;
+    }
     return KSTR("");
 }
 
@@ -184,8 +191,12 @@ static int add_field(const struct reading *reading, struct kstr name, struct con
         return connect_fail(reading->error, OE_MALFORMED,
                             "The record has more fields than a table can have.");
 
-    struct kstr exact =
-        reading->has_exact_values && !is_key ? find_exact_value(reading->record, name) : KSTR("");
+    struct kstr exact = KSTR("");
+    if (reading->has_exact_values && !is_key)
+        exact = find_hint(reading->record, KSTR(POSTGRES_EXACT_HEADER), name);
+    struct pgsink_unit unit = {0};
+    if (reading->has_units && (!is_key || reading->settings->follows_key_hints))
+        unit = pgsink_unit_read(find_hint(reading->record, KSTR(POSTGRES_UNIT_HEADER), name));
 
     /* Debezium adds this where it has had to change a name, if it is told to propagate columns' types. */
     const char *source_name = connect_schema_parameter(data.schema, "__debezium.source.column.name");
@@ -198,6 +209,7 @@ static int add_field(const struct reading *reading, struct kstr name, struct con
     field->data = data;
     field->is_key = is_key;
     field->exact = exact;
+    field->unit = unit;
     return extend_name(reading, &field->column, name);
 }
 
@@ -401,8 +413,12 @@ static bool is_action_wanted(const struct reading *reading) {
 
 int pgsink_change_read(struct pgsink_change *change, const struct pgsink_settings *settings,
                        const struct connect_record *record, struct connect_error *error) {
-    const struct reading reading = {change, settings, record, error,
-                                    settings->follows_hints && has_exact_values(record)};
+    const struct reading reading = {change,
+                                    settings,
+                                    record,
+                                    error,
+                                    settings->follows_hints && has_hints(record, KSTR(POSTGRES_EXACT_HEADER)),
+                                    settings->follows_hints && has_hints(record, KSTR(POSTGRES_UNIT_HEADER))};
     change->record = record;
     change->action = PGSINK_NOTHING;
     change->is_envelope = change->is_skipped_truncate = false;

@@ -4,6 +4,7 @@
 
 #include "base/vec.h"
 #include "services/connect/connectors/postgres/sink/settings.h"
+#include "services/connect/connectors/postgres/sink/types.h"
 #include "services/connect/data/record.h"
 
 /* PostgreSQL's limits. */
@@ -21,6 +22,7 @@ struct pgsink_field {
     struct connect_data data;
     bool is_key;
     struct kstr exact; /* the value of its header (hints.h); empty: it has none */
+    struct pgsink_unit unit;
 };
 
 /* It borrows from its record, and is used again for the next one. */

@@ -34,6 +34,7 @@ static bool takes_default(const struct connect_schema *schema, const char *colum
 static int add_default(struct evolution *evolution, const struct connect_schema *schema,
                        const char *column_type) {
     struct pgsink_printer printer = {
+        .has_assumed_unit = &(bool){false},
         .encoding = &evolution->settings->encoding,
         .type = {.kind = strcmp(column_type, "bigint") ? PGSINK_OTHER : PGSINK_INTEGER, .modifier = -1},
         .out = &evolution->text,

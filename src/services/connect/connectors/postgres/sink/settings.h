@@ -56,7 +56,7 @@ struct pgsink_settings {
     bool applies_deletes, applies_truncates, creates_tables, evolves_tables;
     bool allows_rounding;
     enum pgsink_children children;
-    bool follows_hints; /* see hints.h; set by the task */
+    bool follows_hints, follows_key_hints; /* see hints.h; set by the task */
 
     bool keeps_case;
     bool keeps_dots;   /* in ${topic}; otherwise they become underscores */

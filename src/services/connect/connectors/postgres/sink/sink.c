@@ -194,6 +194,20 @@ static void warn_of_inexact_fields(struct sink *sink, const struct connect_recor
     }
 }
 
+/* A truncate is in one partition, and may overtake older rows or come after newer ones in the others. */
+static int check_truncate(struct sink *sink, const char *topic, struct connect_error *error) {
+    int partitions;
+    int rc = sink->task->count_partitions(sink->task, topic, &partitions, error);
+    if (rc || partitions == 1) return rc;
+
+    return connect_fail(
+        error, OE_MALFORMED,
+        "Cannot apply a TRUNCATE: the topic %s has %d partitions, so it is unknown which rows "
+        "came before it. Send the table to a topic with one partition. Or set "
+        "truncate.enabled=false, and delete the old rows from %s yourself.",
+        topic, partitions, strbuf_str(&sink->change.table));
+}
+
 /* After an error, *is_intact says whether the records before this one can still be committed. */
 static int add_record(struct sink *sink, const struct connect_record *record, bool is_first, bool *is_intact,
                       struct connect_error *error) {
@@ -208,6 +222,7 @@ static int add_record(struct sink *sink, const struct connect_record *record, bo
     if (!sink->settings.follows_hints) warn_of_inexact_fields(sink, record);
 
     if (sink->change.is_envelope) rc = check_spelling(sink, error);
+    if (!rc && sink->change.action == PGSINK_TRUNCATE) rc = check_truncate(sink, record->origin.topic, error);
     if (rc) return rc;
 
     struct pgsink_table *table = NULL;
@@ -274,6 +289,24 @@ static bool replaces_change(void *context, const struct connect_record *record) 
            pgsink_change_replaces(&sink->later, &sink->change, &sink->settings);
 }
 
+/* The record has a placeholder, and the table lacks its row. */
+static int handle_missing_row(struct sink *sink, const struct connect_record *record,
+                              struct connect_error *error) {
+    struct sink_task *task = sink->task;
+    int rc = pgsink_change_read(&sink->change, &sink->settings, record, error);
+    if (!rc) rc = task->look_ahead(task, record, replaces_change, sink, error);
+    if (rc != OE_NOTFOUND && rc != OE_MALFORMED) return rc;
+
+    rc = task->refuse(task, record, error);
+    if (!rc)
+        task->task.warn(&task->task,
+                        "The table %s lacks a row, because errors.tolerance has skipped a record without its "
+                        "large value. If the row had changed its key, the old one is deleted too. Give the "
+                        "source's table and its partitions REPLICA IDENTITY FULL, and send it again.",
+                        strbuf_str(&sink->change.table));
+    return rc;
+}
+
 /* The transaction of `taken` records from `first` on has failed with rc. 0: try again. */
 static int recover(struct sink *sink, struct progress *progress, const struct connect_record *first,
                    int taken, int rc, struct connect_error *error) {
@@ -302,11 +335,7 @@ static int recover(struct sink *sink, struct progress *progress, const struct co
 
     task->resume(task);
     *progress = (struct progress){.done = progress->done + 1, .window = 1};
-    if (rc == OE_NOTFOUND) {
-        rc = pgsink_change_read(&sink->change, &sink->settings, first, error);
-        if (!rc) rc = sink->task->look_ahead(sink->task, first, replaces_change, sink, error);
-        if (rc != OE_NOTFOUND && rc != OE_MALFORMED) return rc;
-    }
+    if (rc == OE_NOTFOUND) return handle_missing_row(sink, first, error);
     return sink->task->refuse(sink->task, first, error);
 }
 
@@ -365,6 +394,7 @@ static int sink_start(struct sink_task *task, const struct connect_config *confi
     const char *key;
     int rc = pgsink_settings_read(&sink->settings, config, &key, error);
     sink->settings.follows_hints = task->task.pipeline.keeps_fields;
+    sink->settings.follows_key_hints = task->task.pipeline.keeps_keys;
     if (!rc) rc = open_connection(sink, error);
     if (rc)
         sink_stop(sink);

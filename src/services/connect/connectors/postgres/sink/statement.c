@@ -288,7 +288,8 @@ int pgsink_send_rows(struct postgres *db, const struct pgsink_settings *settings
         return connect_fail(
             error, rc,
             "The table %s has no row with this key, and the record has only the placeholder for "
-            "the large value of the column %s. Give the source's table REPLICA IDENTITY FULL, "
+            "the large value of the column %s. Give the source's table, and each of its partitions, REPLICA "
+            "IDENTITY FULL, "
             "update the row there, and restart the task.",
             shape->table->name, find_placeholder(shape)->name);
     if (rc == OE_INVALID && !strcmp(db->state, "42P10")) return fail_key(shape, &cause, error);

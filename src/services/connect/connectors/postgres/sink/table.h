@@ -21,8 +21,9 @@ struct pgsink_column {
     bool has_default;        /* or may have one */
     bool needs_value;        /* an INSERT without it may be refused */
     bool is_in_primary_key;
-    bool is_readable;                     /* by our role */
-    bool has_warning, is_known_to_differ; /* for warnings.c */
+    bool is_readable;                        /* by our role */
+    bool has_warning, is_known_to_differ;    /* for warnings.c */
+    bool has_assumed_unit, has_unit_warning; /* see text.h */
 };
 
 /* Where the rows that are inserted into a table end up. */

@@ -1,6 +1,6 @@
-/* A logical type of the schema says what a value means. Where there is none, the column's type says it, and
- * the value is read as Debezium encodes that type: a number for a date counts days, and a string for bytea is
- * base64. Any other string is taken to be PostgreSQL's own text.
+/* A logical type of the schema, or a header of ottla's source, says what a value means. Otherwise the column's
+ * type says it, and the value is read as Debezium encodes that type: a number for a date counts days, and a
+ * string for bytea is base64. Any other string is taken to be PostgreSQL's own text.
  *
  * Nothing is guessed: "1234" for a numeric column can be digits or base64, and is refused unless the settings
  * or the record tell which. */
@@ -159,6 +159,11 @@ static int plain_decimals(const struct pgsink_printer *printer) {
     return is_coarse || type->kind == PGSINK_TIMESTAMPTZ || printer->encoding->has_times_in_ms ? 3 : 6;
 }
 
+static bool is_temporal(enum pgsink_kind kind) {
+    return kind == PGSINK_DATE || kind == PGSINK_TIME || kind == PGSINK_TIMESTAMP ||
+           kind == PGSINK_TIMESTAMPTZ || kind == PGSINK_INTERVAL;
+}
+
 /* Such a column gets a time as the number that the record has. */
 static bool holds_numbers(const struct pgsink_printer *printer) {
     return printer->type.kind == PGSINK_INTEGER || printer->type.kind == PGSINK_NUMERIC;
@@ -181,9 +186,15 @@ static int64_t to_column_zone(const struct pgsink_printer *printer, const struct
 
 static int print_integer(const struct pgsink_printer *printer, const struct pgsink_logical *logical,
                          int64_t number) {
+    if (!logical && is_temporal(printer->type.kind)) logical = printer->unit.time;
     if (holds_numbers(printer)) logical = NULL;
     enum pgsink_kind kind = logical ? logical->kind : printer->type.kind;
     int decimals = logical ? logical->decimals : plain_decimals(printer);
+
+    /* An application's own record has what its column needs. A change event has what its source had. */
+    bool has_two_units = kind == PGSINK_TIME || kind == PGSINK_TIMESTAMP || kind == PGSINK_TIMESTAMPTZ;
+    if (!logical && has_two_units && printer->is_envelope && !printer->encoding->has_times_in_ms)
+        *printer->has_assumed_unit = true;
 
     /* Such a number is from a timestamp in microseconds, perhaps from before the column got its zone. */
     bool is_after_9999 = number >= YEAR_10000_MS && number < TIMESTAMP_INFINITY;
@@ -298,11 +309,6 @@ static void add_real(const struct pgsink_printer *printer, const struct connect_
         connect_json_write_real(real, value->type == CONNECT_FLOAT32, printer->out);
 }
 
-static bool is_temporal(enum pgsink_kind kind) {
-    return kind == PGSINK_DATE || kind == PGSINK_TIME || kind == PGSINK_TIMESTAMP ||
-           kind == PGSINK_TIMESTAMPTZ || kind == PGSINK_INTERVAL;
-}
-
 /* A float, or JSON's digits. 5.0 must mean what 5 means, but PostgreSQL would read it as seconds. */
 static int print_fraction(const struct pgsink_printer *printer, const struct connect_value *value) {
     enum pgsink_kind kind = printer->type.kind;
@@ -395,6 +401,8 @@ static int print_numeric_string(const struct pgsink_printer *printer, const stru
             return refuse(printer, "the string may be base64 or not: set decimal.handling.mode to precise if "
                                    "it is, or else to string");
     }
+
+    if (type->kind == PGSINK_NUMERIC) *printer->has_assumed_unit = true;
     return print_base64_decimal(printer, text, scale);
 }
 
@@ -476,6 +484,11 @@ static int print_point(const struct pgsink_printer *printer, const struct connec
 
 static int print_string(const struct pgsink_printer *printer, const struct connect_data *data) {
     struct kstr text = data->value.text;
+    bool is_for_number = printer->type.kind >= PGSINK_INTEGER && printer->type.kind <= PGSINK_MONEY;
+    if (printer->unit.has_scale && is_for_number && !data->schema && may_be_base64(text) &&
+        !special_number(text))
+        return print_base64_decimal(printer, text, printer->unit.scale);
+
     switch (printer->type.kind) {
     case PGSINK_NUMERIC:
     case PGSINK_MONEY: return print_numeric_string(printer, data);

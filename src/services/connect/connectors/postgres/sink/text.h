@@ -9,6 +9,8 @@ struct pgsink_printer {
     const struct pgsink_encoding *encoding;
     bool is_envelope; /* Debezium has encoded the values */
     struct pgsink_type type;
+    struct pgsink_unit unit;
+    bool *has_assumed_unit; /* set if only the column's scale or precision says what a number counts */
     struct strbuf *out;
     struct arena *scratch;
     struct connect_error *error;

@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "base/number.h"
+#include "services/connect/connectors/postgres/hints.h"
 
 /* Debezium's sources add these if column.propagate.source.type tells them to. */
 #define SOURCE_TYPE "__debezium.source.column.type"
@@ -77,6 +78,26 @@ const struct pgsink_logical *pgsink_logical_of(const struct connect_schema *sche
     for (size_t i = 0; i < sizeof logicals / sizeof *logicals; i++)
         if (schema->type == logicals[i].type && !strcmp(schema->name, logicals[i].name)) return &logicals[i];
     return NULL;
+}
+
+struct pgsink_unit pgsink_unit_read(struct kstr header) {
+    static const struct pgsink_logical times[] = {
+        {"date", CONNECT_INT32, PGSINK_DATE, "date"},
+        {"time-ms", CONNECT_INT32, PGSINK_TIME, "time", 3},
+        {"time-us", CONNECT_INT64, PGSINK_TIME, "time", 6},
+        {"timestamp-ms", CONNECT_INT64, PGSINK_TIMESTAMP, "timestamp", 3},
+        {"timestamp-us", CONNECT_INT64, PGSINK_TIMESTAMP, "timestamp", 6},
+    };
+    for (size_t i = 0; i < sizeof times / sizeof *times; i++)
+        if (kstr_is(header, times[i].name)) return (struct pgsink_unit){&times[i]};
+
+    const struct kstr mark = KSTR(POSTGRES_UNIT_SCALE);
+    int64_t scale;
+    if (header.len <= mark.len || memcmp(header.s, mark.s, (size_t)mark.len) != 0 ||
+        number_parse((struct kstr){header.s + mark.len, header.len - mark.len}, -NUMERIC_DIGITS_MAX,
+                     NUMERIC_DIGITS_MAX, &scale))
+        return (struct pgsink_unit){0};
+    return (struct pgsink_unit){.has_scale = true, .scale = (int32_t)scale};
 }
 
 int32_t pgsink_number_parameter(const struct connect_schema *schema, const char *name, int32_t least,

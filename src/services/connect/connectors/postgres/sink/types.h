@@ -49,6 +49,15 @@ struct pgsink_logical {
     int decimals;            /* decimal places of a second in a time's unit: 3 for milliseconds */
 };
 
+/* What a source's header says about a field whose schema does not (hints.h). Zeroed, it says nothing. */
+struct pgsink_unit {
+    const struct pgsink_logical *time;
+    bool has_scale;
+    int32_t scale;
+};
+
+struct pgsink_unit pgsink_unit_read(struct kstr header);
+
 /* name: as in pg_type. */
 enum pgsink_kind pgsink_kind_of(const char *name);
 /* NULL: the schema, which may be NULL, is not that of a logical type. */

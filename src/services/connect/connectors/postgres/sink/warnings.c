@@ -98,6 +98,20 @@ static void warn_of_differing_column(struct connect_task *task, const struct pgs
             column, table->name);
 }
 
+static void warn_of_assumed_units(struct connect_task *task, struct pgsink_table *table) {
+    for (int i = 0; i < table->columns_n; i++) {
+        struct pgsink_column *column = &table->columns[i];
+        if (!column->has_assumed_unit || column->has_unit_warning) continue;
+
+        column->has_unit_warning = true;
+        task->warn(task,
+                   "Records do not say what the numbers for the column %s of %s count, so its own type "
+                   "decides. They are wrong unless the source's column has the same scale or precision. Use "
+                   "schemas, or ottla's source with its headers.",
+                   column->name, table->name);
+    }
+}
+
 void pgsink_warn_of_findings(struct connect_task *task, struct pgsink_table *table) {
     static const struct {
         enum pgsink_finding finding;
@@ -125,6 +139,7 @@ void pgsink_warn_of_findings(struct connect_task *task, struct pgsink_table *tab
         if (table->findings & ~table->reported & warnings[i].finding)
             task->warn(task, "The table %s %s", table->name, warnings[i].text);
     table->reported |= table->findings;
+    warn_of_assumed_units(task, table);
 
     if (!table->differing_column) return;
     table->differing_column->is_known_to_differ = true;

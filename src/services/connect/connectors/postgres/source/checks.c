@@ -224,7 +224,9 @@ static bool matches_wanted_table(struct regex *pattern, struct cdc_list *list) {
     const struct cdc_patterns one = {&pattern, 1};
 
     vec_each (table, list)
-        if (table->is_wanted && cdc_patterns_find(&one, table->schema, table->name, NULL) >= 0) return true;
+        if ((table->is_wanted || table->is_partitioned) &&
+            cdc_patterns_find(&one, table->schema, table->name, NULL) >= 0)
+            return true;
     return false;
 }
 
@@ -325,6 +327,40 @@ static int check_exclusions(const struct cdc_check *check, struct connect_error 
     return rc;
 }
 
+/* The catalog shows this one way in which a hidden column is copied to another. */
+static int check_generated_copies(const struct cdc_check *check, struct cdc_table *table,
+                                  struct connect_error *error) {
+    struct postgres *db = check->db;
+    struct pg_result *result;
+    int rc = cdc_query(db, &result, error,
+                       "SELECT g.attname, a.attname FROM pg_attribute g"
+                       " JOIN pg_attrdef d ON adrelid = g.attrelid AND adnum = g.attnum"
+                       " JOIN pg_depend ON refobjid = adrelid AND refobjsubid <> adnum"
+                       "  AND (objid = d.oid OR (objid = adrelid AND objsubid = adnum))"
+                       " JOIN pg_attribute a ON a.attrelid = adrelid AND a.attnum = refobjsubid "
+                       "WHERE g.attrelid = %u AND g.attgenerated <> ''",
+                       table->id);
+    if (rc) return rc;
+
+    for (int row = 0; row < db->pq.ntuples(result); row++) {
+        const char *copy = postgres_text(db, result, row, 0), *original = postgres_text(db, result, row, 1);
+        if (cdc_protection_in_table(table, check->settings, original) != CDC_HIDDEN ||
+            cdc_table_matches(table, &check->settings->safe_columns, copy))
+            continue;
+
+        for (int i = 0; i < table->columns_n; i++) {
+            const struct cdc_column *column = &table->columns[i];
+            if (strcmp(column->name, copy) != 0 || !column->is_in_value || column->mask) continue;
+            check->task->warn(check->task,
+                              "The column %s of %s is sent, and is generated from the hidden column %s. Hide "
+                              "it too, or add it to column.safe.list.",
+                              copy, table->qualified_name, original);
+        }
+    }
+    db->pq.clear(result);
+    return 0;
+}
+
 /* ---- keys and topics ---- */
 
 /* Why two rows may have the same key in the topic, or NULL. Whoever configures a key vouches for it. */
@@ -348,6 +384,7 @@ static int check_columns(const struct cdc_check *check, const struct cdc_listed 
     /* A connector that has begun also stops before a hidden column joins a key (hidden_keys.h). */
     const struct cdc_column *hidden = cdc_find_hidden_key(table, check->settings);
     if (hidden) rc = refuse_or_warn(check, check->is_new, cdc_fail_hidden_key(table, hidden, error), error);
+    if (!rc && check->task && listed->has_generated) rc = check_generated_copies(check, table, error);
     if (rc) return rc;
 
     if (table->unsent_column && check->task)

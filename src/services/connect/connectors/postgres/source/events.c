@@ -506,6 +506,8 @@ static int add_event(const struct work *w, char operation) {
     int rc = make_key(w, operation == 'd' ? w->old_values : w->new_values, &record.key);
     if (!rc) rc = make_envelope(w, operation, &record.value);
     if (!rc && operation != w->change->operation) rc = add_key_header(w, operation, &record);
+    if (!rc && w->table->units_n && operation != 't')
+        rc = cdc_add_unit_headers(w->table, w->batch->arena, &record);
     if (!rc && w->table->may_be_inexact && w->new_values && operation != 'd')
         rc = add_exact_headers(w, &record);
     if (!rc && w->new_values && operation != 'd') rc = add_placeholder_header(w, &record);

@@ -25,6 +25,51 @@ bool cdc_column_may_be_inexact(const struct cdc_column *column, const struct cdc
            kind == CDC_TIMETZ || has_unknown_unit(column, settings);
 }
 
+bool cdc_column_choose_unit(struct cdc_column *column, const struct cdc_settings *settings,
+                            struct arena *arena) {
+    /* Keys are often plain JSON even if values have schemas. */
+    const struct connect_pipeline *pipeline = &settings->pipeline;
+    bool is_needed =
+        column->is_in_key ? pipeline->keeps_keys : column->is_in_value && !pipeline->keeps_schemas;
+    if (!is_needed || !settings->sends_context || !pipeline->keeps_fields) return true;
+
+    const struct cdc_type *type = &column->type;
+    bool counts_ms = cdc_type_counts_ms(type, &settings->modes);
+    const char *unit;
+    switch (type->kind) {
+    case CDC_DATE: unit = "date"; break;
+    case CDC_TIME: unit = counts_ms ? "time-ms" : "time-us"; break;
+    case CDC_TIMESTAMP: unit = counts_ms ? "timestamp-ms" : "timestamp-us"; break;
+    case CDC_NUMERIC:
+        if (settings->modes.decimal != CDC_DECIMAL_PRECISE || type->modifier < 0) return true;
+        unit = arena_printf(arena, POSTGRES_UNIT_SCALE "%d", cdc_numeric_scale(type->modifier));
+        break;
+    default: return true;
+    }
+
+    column->unit_header = kstr_of(arena_printf(arena, POSTGRES_UNIT_HEADER "%s", column->field));
+    column->unit = kstr_of(unit);
+    return column->unit_header.s && unit;
+}
+
+int cdc_add_unit_headers(const struct cdc_table *table, struct arena *arena, struct connect_record *record) {
+    struct connect_header *headers =
+        arena_calloc(arena, (size_t)(record->headers_n + table->units_n), sizeof *headers);
+    if (!headers) return OE_LIMIT;
+    memcpy(headers, record->headers, (size_t)record->headers_n * sizeof *headers);
+    record->headers = headers;
+
+    /* A value that does not fit its type is sent as text, which has no unit. */
+    const struct connect_schema *string = connect_schema_plain(CONNECT_STRING, false);
+    for (int i = 0; i < table->columns_n; i++) {
+        const struct cdc_column *column = &table->columns[i];
+        if (column->unit.len > 0 && column->type.kind != CDC_TEXT)
+            headers[record->headers_n++] =
+                (struct connect_header){column->unit_header, {string, connect_string(column->unit)}};
+    }
+    return 0;
+}
+
 /* In ISO 8601, years, months and days stand between the P and the T. */
 static bool has_calendar_part(struct kstr intervals) {
     for (int32_t i = 0; i + 1 < intervals.len; i++)

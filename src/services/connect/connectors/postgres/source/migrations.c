@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "services/connect/connectors/postgres/source/currency.h"
+#include "services/connect/connectors/postgres/source/identity.h"
 #include "services/connect/connectors/postgres/source/masks.h"
 #include "services/connect/connectors/postgres/source/publication.h"
 #include "services/connect/connectors/postgres/source/row_ages.h"
@@ -39,6 +40,7 @@ struct fingerprint {
     int64_t hidden_columns; /* masked or excluded */
     int64_t partitions, attached_partitions; /* the latter were tables of their own before */
     bool is_published;
+    bool is_left_out; /* the connector's lists have lacked it since */
     /* "<NUMBER=HASH>" for the name of each column, also of dropped ones, and for each label of their enums.
      * If records have no schemas, also for the precision of each time, which decides its unit.
      * For each column that is generated or was altered, also for whether it is generated. */
@@ -61,7 +63,7 @@ static bool are_equal(const struct fingerprint *a, const struct fingerprint *b) 
            a->file == b->file && a->version == b->version && a->partitions == b->partitions &&
            a->attached_partitions == b->attached_partitions && a->last_column == b->last_column &&
            a->hidden_columns == b->hidden_columns && a->is_published == b->is_published &&
-           !strcmp(a->names, b->names);
+           a->is_left_out == b->is_left_out && !strcmp(a->names, b->names);
 }
 
 /* Takes over its names. */
@@ -103,6 +105,7 @@ static void load_fingerprint(struct cdc_migrations *migrations, const struct sou
     jvalue_integer(jvalue_get(&json, "last_initial"), 0, INT64_MAX, &fingerprint.last_initial);
     jvalue_integer(jvalue_get(&json, "last_sent"), 0, INT64_MAX, &fingerprint.last_sent);
     jvalue_integer(jvalue_get(&json, "reviewed_xid"), 0, INT64_MAX, &fingerprint.reviewed_xid);
+    fingerprint.is_left_out = jvalue_is(jvalue_get(&json, "left_out"), J_TRUE);
     fingerprint.is_inherited = jvalue_is(jvalue_get(&json, "inherited"), J_TRUE);
 
     /* A renamed table also has the fingerprint of its old name. */
@@ -177,10 +180,12 @@ int cdc_migrations_store(struct cdc_migrations *migrations, struct source_batch 
             ",\"hidden\":%" PRId64 ",\"partitions\":%" PRId64 ",\"attached\":%" PRId64
 
             ",\"key_version\":%" PRId64 ",\"last_initial\":%" PRId64 ",\"last_sent\":%" PRId64
-            ",\"reviewed_xid\":%" PRId64 ",\"inherited\":%s,\"published\":%s,\"names\":\"%s\"}",
+            ",\"reviewed_xid\":%" PRId64
+            ",\"inherited\":%s,\"published\":%s,\"left_out\":%s,\"names\":\"%s\"}",
             one->id, one->file, one->version, one->last_column, one->hidden_columns, one->partitions,
             one->attached_partitions, one->key_version, one->last_initial, one->last_sent, one->reviewed_xid,
-            one->is_inherited ? "true" : "false", one->is_published ? "true" : "false", one->names);
+            one->is_inherited ? "true" : "false", one->is_published ? "true" : "false",
+            one->is_left_out ? "true" : "false", one->names);
         if (!offset) return cdc_fail_size(NULL, error);
         vec_push(&batch->offsets, (struct source_offset){kstr_of(one->partition), kstr_of(offset)});
     }
@@ -337,6 +342,34 @@ static bool may_have_new_keys(const struct cdc_migrations *migrations, const str
     return table->is_key_altered && !table->was_published_late && now->file != now->id;
 }
 
+static void warn_if_joined(const struct cdc_migrations *migrations, const struct observed *table) {
+    struct connect_task *task = migrations->check.task;
+    const struct cdc_listed *listed = table->listed;
+    const struct fingerprint *before = find_fingerprint(migrations, table->fingerprint.partition);
+    const struct fingerprint *newest = find_fingerprint(migrations, NEWEST_PARTITION);
+
+    if (before && before->is_left_out)
+        task->warn(task,
+                   "The table %s.%s is back in the connector's lists, and its changes in between were not "
+                   "sent. Signal a snapshot, and delete the rows that are gone from each copy.",
+                   listed->schema, listed->name);
+    else if (!before && newest && listed->id <= newest->id && listed->is_published &&
+             migrations->expects_rows)
+        task->warn(task,
+                   "The table %s.%s has joined the connector's lists, so only its later changes are sent. To "
+                   "send its rows, signal a snapshot (signal.data.collection).",
+                   listed->schema, listed->name);
+}
+
+static void note_left_out(struct cdc_migrations *migrations, struct cdc_list *list) {
+    hashmap_each (struct fingerprint, one, &migrations->fingerprints) {
+        for (int i = 0; one->is_published && !one->is_left_out && i < list->n; i++) {
+            if (list->at[i].id != one->id || list->at[i].is_wanted) continue;
+            one->is_left_out = one->is_unstored = migrations->has_unstored = true;
+        }
+    }
+}
+
 static void compare_table(struct cdc_migrations *migrations, struct observed *table) {
     struct connect_task *task = migrations->check.task;
     struct fingerprint *now = &table->fingerprint;
@@ -344,6 +377,7 @@ static void compare_table(struct cdc_migrations *migrations, struct observed *ta
 
     const char *cause = before ? explain_change(before, table) : explain_new_name(migrations, table);
     if (cause && now->is_published) handle_change(migrations, table, cause);
+    if (!cause || before) warn_if_joined(migrations, table);
     now->last_sent = before && !cause ? before->last_sent : now->last_column;
 
     if (cause && now->is_published && may_have_new_keys(migrations, table))
@@ -602,6 +636,7 @@ static int compare_tables(struct cdc_migrations *migrations, struct cdc_list *li
     }
     vec_free(&tables);
     if (rc) return rc;
+    note_left_out(migrations, list);
 
     struct fingerprint newest = {NEWEST_PARTITION, .names = xstrdup(""), .is_unstored = true,
                                  .is_inherited = migrations->is_inherited};
@@ -630,6 +665,7 @@ static int review_catalog(struct cdc_migrations *migrations, struct connect_erro
     int rc = cdc_publication_extend(check, &problem);
     if (!rc) rc = cdc_list_tables(check->db, check->settings, &list, &problem.error);
     if (!rc) rc = cdc_check_tables(check, &list, &problem);
+    if (!rc) rc = cdc_review_partition_identities(check, &list, &problem.error);
     if (!rc) rc = cdc_check_currency(check, &list, &problem.error);
     if (!rc) rc = compare_tables(migrations, &list, &problem.error);
     cdc_list_free(check->db, &list);

@@ -16,6 +16,7 @@
 struct cdc_migrations {
     struct cdc_table_ids due; /* the tables to read again */
     int64_t due_lsn;          /* once the stream is here */
+    bool expects_rows;        /* the user wants existing rows, and this start takes no snapshot */
 
     /* private */
     struct cdc_check check;

@@ -39,6 +39,8 @@ const char *cdc_position_write(const struct cdc_position *position, struct arena
 /* For messages, as in printf(CDC_LSN, CDC_LSN_PARTS(lsn)): "0/1A2B3C4". */
 #define CDC_LSN "%X/%X"
 #define CDC_LSN_PARTS(lsn) (unsigned)((uint64_t)(lsn) >> 32), (unsigned)(lsn)
-#define CDC_START_AGAIN "For a new snapshot, stop the connector, delete its offsets and resume it."
+#define CDC_START_AGAIN                                                                                      \
+    "For a new snapshot, stop the connector, delete its offsets and resume it. That sends no deletes, so "   \
+    "compare the copies with the database afterwards."
 
 #endif

@@ -147,6 +147,7 @@ int cdc_publication_prepare(const struct cdc_check *check, struct cdc_problem *p
     int rc = begin_with_publication(check, problem);
     if (!rc) rc = cdc_list_tables(db, check->settings, &list, &problem->error);
     if (!rc) rc = cdc_check_tables(check, &list, problem);
+    if (!rc && !check->task) rc = cdc_review_partition_identities(check, &list, &problem->error);
     cdc_list_free(db, &list);
 
     /* After an error the caller closes the connection, which rolls back too. */

@@ -119,8 +119,7 @@ static bool recovers_by_snapshot(const struct cdc_settings *settings) {
 static int fail_lost_slot(const struct cdc_settings *settings, struct connect_error *error) {
     return connect_fail(error, OE_INVALID,
                         "PostgreSQL has removed WAL that the slot %s needed (max_slot_wal_keep_size), so "
-                        "changes are lost. For a new snapshot drop the slot, stop the connector, delete "
-                        "its offsets and resume it.",
+                        "changes are lost. Drop the slot. " CDC_START_AGAIN,
                         settings->slot);
 }
 
@@ -221,6 +220,16 @@ static int prepare_without_slot(struct source *source, struct connect_error *err
     return begin_snapshot(source, error);
 }
 
+static void warn_of_repeats(const struct source *source) {
+    struct connect_task *task = source->task;
+    if (source->position.is_in_snapshot)
+        task->warn(task, "The snapshot was interrupted, and starts again. So some records repeat, and the "
+                         "last one of each key is right.");
+    else if (source->position.is_foreign && source->position.xid)
+        task->warn(task, "The connector continues from an offset of Debezium, so its last change or "
+                         "transaction may repeat.");
+}
+
 /* The publication comes before the slot, because the server looks it up as of the time of each change. */
 static int prepare(struct source *source, bool has_offset, struct cdc_problem *problem) {
     struct cdc_server *server = &source->server;
@@ -228,6 +237,8 @@ static int prepare(struct source *source, bool has_offset, struct cdc_problem *p
     struct connect_error *error = &problem->error;
 
     enum cdc_snapshot_mode mode = source->settings.snapshot_mode;
+    if (mode != CDC_SNAPSHOT_NO_DATA || !position->is_in_snapshot) warn_of_repeats(source);
+
     bool is_due = !has_offset || position->is_in_snapshot || mode == CDC_SNAPSHOT_ALWAYS;
     position->is_in_snapshot = is_due && mode != CDC_SNAPSHOT_NO_DATA;
     source->is_unstored = !has_offset;
@@ -243,6 +254,7 @@ static int prepare(struct source *source, bool has_offset, struct cdc_problem *p
     if (!has_offset || !slot.exists) cdc_migrations_forget(&source->migrations);
     if (!cdc_migrations_knows_past(&source->migrations)) source->events.unwatched_lsn = slot.wal_end_lsn;
     rc = cdc_publication_prepare(&check, problem);
+    source->migrations.expects_rows = !position->is_in_snapshot && mode != CDC_SNAPSHOT_NO_DATA;
     if (!rc) rc = cdc_migrations_poll(&source->migrations, error);
     if (!rc && position->is_in_snapshot) rc = begin_transaction(source, error);
     if (!rc && !slot.exists) {

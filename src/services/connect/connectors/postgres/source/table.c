@@ -212,6 +212,9 @@ int cdc_table_shape(struct cdc_table *table, const struct cdc_settings *settings
         column->may_be_inexact = cdc_column_may_be_inexact(column, settings);
         table->may_be_inexact |= column->may_be_inexact;
         if (!settings->pipeline.keeps_fields) column->initial_value = NULL;
+
+        if (!cdc_column_choose_unit(column, settings, &table->arena)) return fail_memory(error);
+        table->units_n += column->unit.len > 0;
     }
     return 0;
 }

@@ -24,8 +24,9 @@ struct cdc_column {
     /* Set by cdc_table_shape. */
     const char *field;
     bool is_in_value, is_in_key, propagates_type;
-    const struct cdc_mask *mask; /* or NULL */
-    bool may_be_inexact;         /* see exact.h */
+    const struct cdc_mask *mask;   /* or NULL */
+    bool may_be_inexact;           /* see exact.h */
+    struct kstr unit_header, unit; /* the name and value of that header (hints.h); empty: it has none */
 
     bool has_schema_note; /* events.c has noted a value that does not fit */
 };
@@ -68,6 +69,7 @@ struct cdc_table {
     int key_n, fields_n;
     bool has_configured_key, has_masks;
     bool may_be_inexact; /* one of its columns may */
+    int units_n;         /* columns that have a unit_header */
 
     /* Set by cdc_table_make_schemas. */
     const struct connect_schema *key_schema; /* NULL: there is no key */

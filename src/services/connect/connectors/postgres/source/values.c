@@ -2,6 +2,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/assert.h"
 #include "base/base64.h"
 #include "base/err.h"
 #include "base/json/json.h"
@@ -460,31 +461,68 @@ static int set_scalar_placeholder(const struct reading *r, struct connect_value 
         return finish_hstore(r, value);
     }
 
+    bool is_decimal = kind == CDC_NUMERIC || kind == CDC_MONEY;
+    if (kind == CDC_NUMERIC && modes->decimal == CDC_DECIMAL_PRECISE && r->type->modifier < 0) {
+        struct connect_value *fields = set_items(r, value, CONNECT_STRUCT, 2);
+        if (!fields) return OE_LIMIT;
+        set_integer(&fields[0], CONNECT_INT32, 0);
+        return set_text(&fields[1], CONNECT_BYTES, modes->placeholder);
+    }
+
     bool is_binary = kind == CDC_BYTEA || (kind == CDC_UNKNOWN && modes->is_unknown_binary);
     if ((is_binary && modes->binary == CDC_BINARY_BYTES) || (kind == CDC_BITS && r->type->modifier != 1))
         return set_text(value, CONNECT_BYTES, modes->placeholder);
 
     bool is_text = is_binary || kind == CDC_TEXT || kind == CDC_UNKNOWN || kind == CDC_ENUM ||
                    kind == CDC_TIMETZ || kind == CDC_TIMESTAMPTZ ||
-                   (kind == CDC_NUMERIC && modes->decimal == CDC_DECIMAL_STRING);
+                   (is_decimal && modes->decimal == CDC_DECIMAL_STRING) ||
+                   (kind == CDC_INTERVAL && modes->is_interval_text);
     return is_text ? set_text(value, CONNECT_STRING, modes->placeholder) : OE_RANGE;
 }
 
-/* An array of numbers has one for each byte of the placeholder. */
-static int set_numbers_placeholder(const struct reading *r, enum connect_type type,
-                                   struct connect_value *value) {
+/* Makes an item, whose value is zero, stand for the byte at `at`. */
+static int set_placeholder_byte(const struct reading *r, const char *at, struct connect_value *item) {
+    int byte = (int)((uint8_t)*at ^ 0x80u) - 0x80; /* with a sign, as in Java */
+    if (connect_type_is_integer(item->type)) return set_integer(item, item->type, byte);
+    if (connect_type_is_real(item->type)) {
+        item->real = byte;
+        return 0;
+    }
+    if (r->type->kind == CDC_POINT)
+        return read_point(r, kstr_of(arena_printf(r->arena, "(%d,0)", byte) ?: ""), item);
+
+    /* A decimal, which a converter may write as a number with its scale. */
+    ASSERT(item->type == CONNECT_BYTES);
+    int32_t scale =
+        r->type->kind == CDC_MONEY ? r->modes->money_digits : cdc_numeric_scale(r->type->modifier);
+    if (!postgres_placeholder_survives_scale(r->modes->placeholder, scale)) return OE_RANGE;
+    return set_text(item, CONNECT_BYTES, (struct kstr){at, 1});
+}
+
+/* If no item can hold the placeholder, the array has an item for each of its bytes, or a boolean for each
+ * bit. */
+static int spell_placeholder(const struct reading *r, struct connect_value *value) {
     struct kstr placeholder = r->modes->placeholder;
-    struct connect_value *items = set_items(r, value, CONNECT_ARRAY, placeholder.len);
+    struct cdc_type item_type = *r->type;
+    item_type.is_array = false;
+
+    struct connect_value zero = {0};
+    int rc = r->type->kind == CDC_TIME ? read_time(r, KSTR("00:00:00"), &zero)
+                                       : cdc_value_zero(&item_type, r->modes, r->arena, &zero);
+    if (rc || zero.type == CONNECT_STRING) return rc ?: OE_RANGE;
+
+    bool has_bits = zero.type == CONNECT_BOOLEAN;
+    struct connect_value *items = set_items(r, value, CONNECT_ARRAY, placeholder.len * (has_bits ? 8 : 1));
     if (!items) return OE_LIMIT;
 
-    for (int32_t i = 0; i < placeholder.len; i++) {
-        int byte = (int)((uint8_t)placeholder.s[i] ^ 0x80u) - 0x80; /* with a sign, as in Java */
-        if (connect_type_is_real(type))
-            items[i] = (struct connect_value){type, .real = byte};
+    for (int32_t i = 0; !rc && i < value->n; i++) {
+        items[i] = zero;
+        if (has_bits)
+            items[i].boolean = postgres_placeholder_bit(placeholder, i);
         else
-            set_integer(&items[i], type, byte);
+            rc = set_placeholder_byte(r, &placeholder.s[i], &items[i]);
     }
-    return 0;
+    return rc;
 }
 
 int cdc_value_unchanged(const struct cdc_type *type, const struct cdc_modes *modes, struct arena *arena,
@@ -492,16 +530,7 @@ int cdc_value_unchanged(const struct cdc_type *type, const struct cdc_modes *mod
     const struct reading r = {type, modes, arena};
     if (!type->is_array) return set_scalar_placeholder(&r, value);
 
-    switch (type->kind) {
-    case CDC_INT16: return set_numbers_placeholder(&r, CONNECT_INT16, value);
-    case CDC_DATE:
-    case CDC_INT32: return set_numbers_placeholder(&r, CONNECT_INT32, value);
-    case CDC_INT64: return set_numbers_placeholder(&r, CONNECT_INT64, value);
-    case CDC_FLOAT32: return set_numbers_placeholder(&r, CONNECT_FLOAT32, value);
-    case CDC_FLOAT64: return set_numbers_placeholder(&r, CONNECT_FLOAT64, value);
-    default: break;
-    }
-
     struct connect_value *item = set_items(&r, value, CONNECT_ARRAY, 1);
-    return item ? set_scalar_placeholder(&r, item) : OE_LIMIT;
+    int rc = item ? set_scalar_placeholder(&r, item) : OE_LIMIT;
+    return rc == OE_RANGE ? spell_placeholder(&r, value) : rc;
 }
