@@ -530,6 +530,34 @@ def maintenance_keeps_what_another_engine_has_done():
 
 
 @case(seconds=300, needs=())
+def a_tag_that_is_lost_with_its_snapshot_gets_a_warning():
+    with ConnectNode(LOOPBACK_LISTED) as node, CatalogMock(node.path("catalog")) as catalog:
+        brief = {"iceberg.tables.auto-create-props.history.expire.max-snapshot-age-ms": 1, "iceberg.maintenance.interval-ms": 500}
+        produce(node, "orders", [0])
+        node.create("lake", lake.sink(node, "orders", {**catalog.settings, **brief}))
+
+        def expire_one(n):
+            lake.wait_position(node, lambda: catalog.metadata("orders"), n)
+            produce(node, "orders", [n])
+            lake.wait_position(node, lambda: catalog.metadata("orders"), n + 1)
+            wait_for(lambda: len(catalog.metadata("orders")["snapshots"]) == 1, "the older snapshot to expire", TIMEOUT, 0.1)
+
+        expire_one(1)
+        check("Another engine" not in str(node.status("lake")), "a warning without another engine")
+
+        # Java's catalogs remove a tag with its snapshot. This one would spare both, so the tag goes first.
+        def tag_meanwhile(body):
+            for update in body["updates"]:
+                if update["action"] == "remove-snapshots":
+                    catalog.load("orders").manage_snapshots().create_tag(update["snapshot-ids"][0], "audit").commit()
+                    catalog.load("orders").manage_snapshots().remove_tag("audit").commit()
+
+        catalog.check_commit = tag_meanwhile
+        expire_one(2)
+        node.wait_trace("lake", "just as its old snapshots expired")
+
+
+@case(seconds=300, needs=())
 def tokens_and_credentials():
     valid, lifetime = {"a-static-token"}, 3600
 

@@ -230,6 +230,24 @@ def a_tombstone_outlives_a_restart():
         wait_for(lambda: not list(pathlib.Path(node.path("lake")).rglob("*.tombstones")), "the file of tombstones to go", TIMEOUT)
 
 
+@case(seconds=300, needs=())
+def a_deleted_file_of_tombstones_gets_a_warning():
+    with ConnectNode() as node:
+        topic = Topic(node.bootstrap, 2)
+        topic.cluster.transact("open", "t", b"{}", None)
+        topic.write(["moved"])
+        topic.write(["new"], deleted=["moved"], partition=1, now=NOON + 1)
+        node.create("lake", lake.sink(node, "t", UPSERTS))
+        wait_metadata(node.path("lake"), lambda metadata: lake.position(metadata)["offsets"] == [0, 2], "the tombstone")
+        stop(node)
+
+        for file in pathlib.Path(node.path("lake")).rglob("*.tombstones"):
+            file.unlink()
+        topic.cluster.insist("InitProducerId", 2, transactionalId="open", transactionTimeoutMs=600000)  # aborts it
+        node.resume("lake")
+        node.wait_trace("lake", "keys that were deleted lately may return")
+
+
 def maintain(upserts):
     with ConnectNode() as node:
         directory, topic = node.path("lake"), Topic(node.bootstrap)

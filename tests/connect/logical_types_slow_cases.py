@@ -5,6 +5,7 @@ import pathlib
 
 from lib.case import case, equal, main, wait_for
 from lib.connect import TIMEOUT, STRING, ConnectNode
+from lib.http_mock import HttpMock, response
 from lib.postgres import Postgres
 
 from conversions import PLAIN, pipeline, run_ours, scalar, typed
@@ -82,8 +83,11 @@ def protobuf():
         equal(server.rows("table made"), [["0001-01-01 00:00:00.123456"]], "the row")
         parquet = {"connector.class": "ObjectSink", "directory": node.path("lake"), "format.output.type": "parquet", "flush.size": 1}
         create_sink(node, "lake", "events", "ProtobufConverter", parquet)
-        for name in ("made", "lake"):
-            node.wait_trace(name, "events-0 at offset 0")
+        with HttpMock(lambda _: response(200)) as mock:
+            http = {"connector.class": "io.confluent.connect.http.HttpSinkConnector", "http.api.url": mock.url, "request.body.format": "json"}
+            create_sink(node, "http", "events", "ProtobufConverter", http)
+            for name in ("made", "lake", "http"):
+                node.wait_trace(name, "events-0 at offset 0")
 
 
 @case(seconds=300, needs=())

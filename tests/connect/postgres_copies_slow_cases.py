@@ -142,7 +142,7 @@ FORMATS = {
     "avro": AVRO,
     "avro_texts": AVRO | {"decimal.handling.mode": "string", "interval.handling.mode": "string", "time.precision.mode": "connect"},
     "avro_doubles": AVRO | {"decimal.handling.mode": "double"},
-    "protobuf": {"value.converter": "io.confluent.connect.protobuf.ProtobufConverter"},
+    "protobuf": {"value.converter": "io.confluent.connect.protobuf.ProtobufConverter", "value.converter.enhanced.protobuf.schema.support": "true"},
     "plain": PLAIN_VALUES,
     "plain_numbers": PLAIN_VALUES | {"value.converter.decimal.format": "NUMERIC"},
 }
@@ -238,6 +238,29 @@ def records_that_may_repeat_get_a_warning():
             set_offset(node, "one", offset)
             node.resume("one")
             equal(node.wait_trace("one", words)["state"], "RUNNING", "the task that warns")
+
+
+@case(seconds=600, needs=())
+def rows_that_get_no_deletes_get_a_warning():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table items (id int primary key); create table swapped (id int primary key)")
+        start(node, database, "one", {"snapshot.mode": "when_needed"})
+        database.rows("truncate items; drop table swapped; create table swapped (id int primary key)")
+        for words in ("A TRUNCATE of public.items was not sent", "public.swapped was replaced"):
+            node.wait_trace("one", words)
+
+        stop(node, database, "one")
+        database.rows("select pg_drop_replication_slot('one')")
+        node.resume("one")
+        node.wait_trace("one", "takes a new snapshot. That sends no deletes")
+
+
+@case(seconds=600, needs=())
+def a_value_without_its_header_gets_a_warning():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table items (id int primary key, price numeric(5,2)); insert into items values (1, 'NaN')")
+        start(node, database, "one", {"extended.headers.enabled": "false"})
+        node.wait_trace("one", "price of public.items arrive changed")
 
 
 @case(seconds=600, needs=())

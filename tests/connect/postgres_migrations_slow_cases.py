@@ -100,7 +100,8 @@ def maintenance_sends_nothing_again():
 def migrations_of_unseen_tables():
     with logical_postgres(version=18) as database, ConnectNode() as node:
         database.rows(TABLES)
-        equal(node.warnings(config_of(database, "one", {"publication.autocreate.mode": "filtered"})), {}, "the warnings with filtered")
+        filtered = config_of(database, "one", {"publication.autocreate.mode": "filtered"})
+        equal(list(node.warnings(filtered)), ["database.password"], "the warnings with filtered")
         check("without a primary key" in str(node.create("one", config_of(database, "one"))["warnings"]), "the warning for all tables")
         wait_streaming(database)
 

@@ -370,6 +370,7 @@ def restored_database():
         for sql in ("insert into items values (5)", "select"):
             restore(sql)
             equal(node.wait_trace("one", "does not have the last transaction")["state"], "FAILED", sql)
+        check("That sends no deletes" in node.wait_failed("one"), "the advice lacks what a new snapshot misses")
         equal(ids_of(node.records(TOPIC)), [1, 2, 3, 4], "the rows")
 
 

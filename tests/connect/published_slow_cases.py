@@ -218,7 +218,7 @@ def source_with_the_keys_of_debezium_1():
         check_refused(node, config | {"signal.enabled.channels": "kafka"}, "signal.enabled.channels", "only from the table")
 
         del config["topic.prefix"]
-        equal(sorted(node.warnings(config)), sorted([*old, "publication.autocreate.mode"]), "the keys with warnings")
+        equal(sorted(node.warnings(config)), sorted([*old, "database.password", "publication.autocreate.mode"]), "the keys with warnings")
         node.create("s", config)
         wait_streaming(database)
         database.rows("truncate items")

@@ -37,6 +37,8 @@ static struct schema_store *give_registry(struct connect_task *task) {
 
 static void keep_registry(struct connect_task *task) {}
 
+static void ignore_warning(struct connect_task *task, const char *format, ...) {}
+
 static void check_config(const struct stage *stage, struct connect_problems *problems) {
     const struct connect_config *config = &stage->config;
 
@@ -117,6 +119,7 @@ struct pipeline *pipeline_open(const struct jvalue *json, struct schema_store *r
                                struct connect_error *error) {
     struct pipeline *pipeline = xcalloc(1, sizeof *pipeline);
     pipeline->task.schemas = connect_schemas_create();
+    pipeline->task.warn = ignore_warning;
     pipeline->task.hold_registry = give_registry;
     pipeline->task.release_registry = keep_registry;
     pipeline->registry = registry;

@@ -24,11 +24,16 @@ struct recent_head {
 };
 
 struct json_converter {
+    struct connect_task *task;
     struct connect_schemas *pool;
     bool has_schemas, may_give_json, keeps_nulls, keeps_json_exact;
     bool detects_schemas; /* what is no envelope is plain JSON */
     unsigned style;
     const struct connect_schema *given_schema; /* schema.content, or NULL */
+
+    /* What reading has lost so far. Each kind gets one warning. */
+    struct typed_json_losses losses;
+    bool has_twins;
 
     struct strbuf text;
     struct connect_memo rendered; /* by the schema's address */
@@ -94,11 +99,11 @@ static int write_json(void *instance, const char *topic, const struct connect_da
 
 /* ---- reading ---- */
 
-static int parse_json(struct kstr text, struct arena *arena, struct jvalue *out,
+static int parse_json(struct kstr text, struct arena *arena, struct jvalue *out, bool *has_twins,
                       struct connect_error *error) {
     char why[JVALUE_WHY];
 
-    if (!jvalue_parse(text.s, (size_t)text.len, arena, out, why)) return 0;
+    if (!connect_json_parse(text, arena, out, why, has_twins)) return 0;
     return connect_fail(error, OE_MALFORMED,
                         "It cannot be read as JSON: %s. Check whether the topic needs another converter.",
                         why);
@@ -126,22 +131,22 @@ static int read_plain(struct json_converter *converter, struct kstr text, struct
 
     if (!text.len) return 0; /* as in Java */
     if (!converter->may_give_json || (text.s[0] != '{' && text.s[0] != '[')) {
-        int err = parse_json(text, arena, &json, error);
+        int err = parse_json(text, arena, &json, &converter->has_twins, error);
         return err ? err : connect_json_read_tree(&json, arena, &out->value, error);
     }
 
+    /* The sink gets the text itself, which loses nothing. */
     out->value = (struct connect_value){CONNECT_JSON, .text = text};
     int err = 0;
     if (!is_simple_object(text, &converter->scratch))
-        err = parse_json(text, &converter->scratch, &json, error);
+        err = parse_json(text, &converter->scratch, &json, &(bool){false}, error);
     arena_reset(&converter->scratch);
     return err;
 }
 
 /* false: the whole text must be parsed. */
-static bool parse_after_recent_head(const struct json_converter *converter, struct kstr text,
-                                    struct arena *arena, const struct connect_schema **schema,
-                                    struct jvalue *payload) {
+static bool parse_after_recent_head(struct json_converter *converter, struct kstr text, struct arena *arena,
+                                    const struct connect_schema **schema, struct jvalue *payload) {
     size_t len = (size_t)text.len;
     if (!len || text.s[len - 1] != '}') return false;
 
@@ -150,7 +155,8 @@ static bool parse_after_recent_head(const struct json_converter *converter, stru
         if (!head->len || head->len >= len || memcmp(head->s, text.s, head->len) != 0) continue;
 
         *schema = converter->recent[i].schema;
-        return !jvalue_parse(text.s + head->len, len - head->len - 1, arena, payload, NULL);
+        struct kstr rest = {text.s + head->len, (int32_t)(len - head->len - 1)};
+        return !connect_json_parse(rest, arena, payload, NULL, &converter->has_twins);
     }
     return false;
 }
@@ -167,7 +173,7 @@ static bool may_be_envelope(struct kstr text) {
 static int parse_envelope(struct json_converter *converter, const struct typed_json_reader *reader,
                           struct kstr text, const struct connect_schema **schema, struct jvalue *payload) {
     struct jvalue json;
-    int err = parse_json(text, reader->arena, &json, reader->error);
+    int err = parse_json(text, reader->arena, &json, &converter->has_twins, reader->error);
     if (err) return err;
 
     struct jvalue schema_name = jvalue_string("schema"), payload_name = jvalue_string("payload");
@@ -199,6 +205,7 @@ static int parse_envelope(struct json_converter *converter, const struct typed_j
 /* A payload with members that its schema lacks is read without the schema, as by JsonSchemaConverter. */
 static int read_all_members(struct typed_json_reader reader, const struct jvalue *payload,
                             struct connect_data *out) {
+    reader.losses = NULL;
     reader.refuses_unknown = true;
     if (!typed_json_read(&reader, out->schema, payload, &out->value)) return 0;
 
@@ -210,9 +217,8 @@ static int read_all_members(struct typed_json_reader reader, const struct jvalue
     return connect_json_read_tree(payload, reader.arena, &out->value, reader.error);
 }
 
-static int read_json(void *instance, const char *topic, struct kbytes bytes, struct arena *arena,
-                     struct connect_data *out, struct connect_error *error) {
-    struct json_converter *converter = instance;
+static int read_value(struct json_converter *converter, struct kbytes bytes, struct arena *arena,
+                      struct connect_data *out, struct connect_error *error) {
     struct kstr text = {(const char *)bytes.p, bytes.len};
 
     *out = (struct connect_data){0};
@@ -220,14 +226,17 @@ static int read_json(void *instance, const char *topic, struct kbytes bytes, str
     if (!converter->has_schemas || (converter->detects_schemas && !may_be_envelope(text)))
         return read_plain(converter, text, arena, out, error);
 
-    const struct typed_json_reader reader = {arena, error, converter->style & CONNECT_JSON_DEFAULTS,
+    const struct typed_json_reader reader = {arena,
+                                             error,
+                                             converter->style & CONNECT_JSON_DEFAULTS,
                                              .keeps_nulls = converter->keeps_nulls,
-                                             .keeps_json_exact = converter->keeps_json_exact};
+                                             .keeps_json_exact = converter->keeps_json_exact,
+                                             .losses = &converter->losses};
     struct jvalue payload;
     int err = 0;
     if (converter->given_schema) {
         out->schema = converter->given_schema;
-        err = parse_json(text, arena, &payload, error);
+        err = parse_json(text, arena, &payload, &converter->has_twins, error);
     } else if (!parse_after_recent_head(converter, text, arena, &out->schema, &payload)) {
         err = parse_envelope(converter, &reader, text, &out->schema, &payload);
     }
@@ -238,6 +247,27 @@ static int read_json(void *instance, const char *topic, struct kbytes bytes, str
     if (converter->keeps_json_exact && !converter->given_schema)
         return read_all_members(reader, &payload, out);
     return typed_json_read(&reader, out->schema, &payload, &out->value);
+}
+
+static int read_json(void *instance, const char *topic, struct kbytes bytes, struct arena *arena,
+                     struct connect_data *out, struct connect_error *error) {
+    struct json_converter *converter = instance;
+    struct connect_task *task = converter->task;
+    struct typed_json_losses before = converter->losses;
+    bool had_twins = converter->has_twins;
+    int err = read_value(converter, bytes, arena, out, error);
+
+    if (converter->has_twins && !had_twins) task->warn(task, CONNECT_JSON_TWINS_WARNING, topic);
+    if (converter->losses.has_dropped_member && !before.has_dropped_member)
+        task->warn(task,
+                   "JSON in %s has members that its schema lacks, and they are dropped. Add them to %s.",
+                   topic, converter->given_schema ? "schema.content" : "the records' schema");
+    if (converter->losses.has_rounded_number && !before.has_rounded_number)
+        task->warn(task,
+                   "JSON in %s has numbers with more digits than their schema's double holds, and they are "
+                   "rounded. Give such fields the type Decimal.",
+                   topic);
+    return err;
 }
 
 /* ---- the plug-in ---- */
@@ -282,6 +312,7 @@ static int start_json(struct connect_task *task, const struct connect_config *co
     if (err) return err;
 
     struct json_converter *converter = xcalloc(1, sizeof *converter);
+    converter->task = task;
     converter->pool = task->schemas;
     converter->has_schemas = connect_config_bool(config, "schemas.enable");
     converter->may_give_json = use.may_give_json;

@@ -236,8 +236,8 @@ static int read_value(const struct mapping *mapping, const struct schema *schema
                                              .refuses_unknown = true,
                                              .keeps_json_exact = mapping->pipeline->keeps_json_exact};
     struct jvalue json;
-    if (jvalue_parse((const char *)data->bytes, data->len, mapping->arena, &json, NULL))
-        return OE_UNSUPPORTED;
+    struct kstr whole = {(const char *)data->bytes, (int32_t)data->len};
+    if (connect_json_parse(whole, mapping->arena, &json, NULL, mapping->has_twins)) return OE_UNSUPPORTED;
     if (!typed_json_read(&reader, out->schema, &json, &out->value)) return 0;
     if (!mapping->options.gives_loose_json || json.kind != J_OBJECT || out->schema->type != CONNECT_STRUCT)
         return OE_UNSUPPORTED;

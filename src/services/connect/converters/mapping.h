@@ -36,6 +36,7 @@ struct mapping {
     struct arena *arena;
     struct connect_error *error;
     struct mapping_walk *walk; /* only in read_schema */
+    bool *has_twins;           /* only in read_value: see connect_json_parse */
 };
 
 /* Errors are OE_MALFORMED. Who appends leaves strbuf_ok to the caller. */

@@ -37,6 +37,7 @@ struct registry_codec {
     struct hashmap known;
     struct strbuf key; /* into `known` */
     struct strbuf bytes, json;
+    bool has_twins; /* JSON has had a member twice */
 };
 
 /* ---- what is known ---- */
@@ -364,8 +365,14 @@ static int read_as_json(struct registry_codec *codec, const struct schema *schem
 
     struct kstr text;
     out->schema = NULL;
-    return connect_keep_text(json, mapping->arena, &text, mapping->error)
-               ?: connect_json_read(text, mapping->arena, &out->value, mapping->error);
+    err = connect_keep_text(json, mapping->arena, &text, mapping->error);
+    if (err) return err;
+
+    struct jvalue tree;
+    char cause[JVALUE_WHY];
+    if (connect_json_parse(text, mapping->arena, &tree, cause, &codec->has_twins))
+        return connect_fail(mapping->error, OE_MALFORMED, "It cannot be read as JSON: %s.", cause);
+    return connect_json_read_tree(&tree, mapping->arena, &out->value, mapping->error);
 }
 
 int registry_codec_read(void *instance, const char *topic, struct kbytes bytes, struct arena *arena,
@@ -392,12 +399,17 @@ int registry_codec_read(void *instance, const char *topic, struct kbytes bytes, 
     int err = find_for_reading(codec, topic, &key, &known);
     if (err) return err;
 
+    bool had_twins = codec->has_twins;
+    codec->mapping.has_twins = &codec->has_twins;
     out->schema = known->described;
     err = out->schema ? format->read_value(&codec->mapping, known->registered, &data, out) : OE_UNSUPPORTED;
 
     /* Sinks without columns read such a schema as JSON, which also holds what exceeds Connect's types. */
     if (err == OE_MALFORMED && known->has_free_field) err = OE_UNSUPPORTED;
-    return err == OE_UNSUPPORTED ? read_as_json(codec, known->registered, &data, out) : err;
+    if (err == OE_UNSUPPORTED) err = read_as_json(codec, known->registered, &data, out);
+
+    if (codec->has_twins && !had_twins) codec->task->warn(codec->task, CONNECT_JSON_TWINS_WARNING, topic);
+    return err;
 }
 
 /* ---- the instance ---- */

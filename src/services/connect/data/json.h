@@ -30,6 +30,12 @@ int connect_json_write(const struct connect_data *data, unsigned style, struct s
  * -Infinity are in quotes. */
 void connect_json_write_real(double real, bool is_float32, struct strbuf *out);
 
+/* As jvalue_parse. It sets *has_twins if an object has a name twice, and so has lost a value. */
+int connect_json_parse(struct kstr text, struct arena *arena, struct jvalue *out, char *why, bool *has_twins);
+/* The warning for that, with a %s for where the JSON is. */
+#define CONNECT_JSON_TWINS_WARNING                                                                           \
+    "JSON in %s has a member twice, and only its last value is kept. Correct the program that writes it."
+
 /* Objects become maps, and numbers INT64, FLOAT64 or CONNECT_NUMBER. The value is in the arena, and borrows
  * from the text. OE_MALFORMED. */
 int connect_json_read(struct kstr text, struct arena *arena, struct connect_value *out,

@@ -96,6 +96,17 @@ int connect_json_read_tree(const struct jvalue *json, struct arena *arena, struc
     return read_value(json, 0, arena, out, error);
 }
 
+int connect_json_parse(struct kstr text, struct arena *arena, struct jvalue *out, char *why,
+                       bool *has_twins) {
+    size_t len = text.len > 0 ? (size_t)text.len : 0;
+    int err = jvalue_parse_with(text.s, len, (struct jvalue_rules){.unique_names = true}, arena, out, why);
+    if (err != OE_MALFORMED) return err;
+
+    err = jvalue_parse(text.s, len, arena, out, why);
+    if (!err) *has_twins = true;
+    return err;
+}
+
 int connect_json_read(struct kstr text, struct arena *arena, struct connect_value *out,
                       struct connect_error *error) {
     struct jvalue json;

@@ -2,6 +2,7 @@
 
 #include <math.h>
 
+#include "base/json/value.h"
 #include "base/base64.h"
 #include "base/number.h"
 #include "base/time/calendar.h"
@@ -205,7 +206,12 @@ static bool guess_type(struct kstr text, struct connect_schemas *pool, struct ar
     }
 
     out->schema = NULL;
-    if (first == '[' || first == '{') return !connect_json_read(text, arena, &out->value, &ignored);
+    if (first == '[' || first == '{') {
+        struct jvalue json;
+        bool has_twins = false; /* then only the string has all its values */
+        return !connect_json_parse(text, arena, &json, NULL, &has_twins) && !has_twins &&
+               !connect_json_read_tree(&json, arena, &out->value, &ignored);
+    }
     if (text.len > NUMBER_LEN_MAX || (first != '-' && (first < '0' || first > '9'))) return false;
 
     if (!guess_time(text, pool, out)) guess_number(text, scratch, out);

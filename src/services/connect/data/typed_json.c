@@ -1,5 +1,6 @@
 #include "services/connect/data/typed_json.h"
 
+#include <float.h>
 #include <math.h>
 #include <stdio.h>
 
@@ -171,6 +172,7 @@ static int read_struct(const struct typed_json_reader *reader, const struct conn
 
     if (reader->refuses_unknown && found < json->len)
         return connect_fail(reader->error, OE_MALFORMED, "The JSON has a member that its schema lacks.");
+    if (reader->losses && found < json->len) reader->losses->has_dropped_member = true;
     return 0;
 }
 
@@ -200,8 +202,11 @@ int typed_json_read(const struct typed_json_reader *reader, const struct connect
         return connect_keep_text(&text, reader->arena, &out->text, reader->error);
     }
 
-    if (reader->keeps_json_exact && schema->type == CONNECT_FLOAT64 && json->kind == J_NUMBER &&
-        double_would_round(reader, json)) {
+    /* A double keeps any 15 digits, which spares most numbers the comparison. */
+    bool is_double = schema->type == CONNECT_FLOAT64 && json->kind == J_NUMBER;
+    if (is_double && reader->losses && !reader->keeps_json_exact && json->len > DBL_DIG)
+        reader->losses->has_rounded_number |= double_would_round(reader, json);
+    if (is_double && reader->keeps_json_exact && double_would_round(reader, json)) {
         *out = (struct connect_value){CONNECT_NUMBER, .text = text_of(json)};
         return 0;
     }

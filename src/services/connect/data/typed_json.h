@@ -6,6 +6,11 @@
 #include "base/json/value.h"
 #include "services/connect/data/value.h"
 
+/* What a reader has left out or changed. */
+struct typed_json_losses {
+    bool has_dropped_member, has_rounded_number;
+};
+
 struct typed_json_reader {
     struct arena *arena;
     struct connect_error *error;
@@ -14,6 +19,7 @@ struct typed_json_reader {
     bool refuses_unknown;  /* members that their struct lacks; otherwise they are left out */
     bool keeps_nulls;      /* despite uses_defaults, where an optional value is null and not missing */
     bool keeps_json_exact; /* a number that FLOAT64 would round becomes a CONNECT_NUMBER */
+    struct typed_json_losses *losses; /* or NULL */
 };
 
 /* json NULL is null. The value is in the arena, and borrows from the JSON and the schema. OE_MALFORMED. */

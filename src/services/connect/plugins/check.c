@@ -291,6 +291,11 @@ static void place_setting(struct connect_check *check, const struct connect_sett
 
     const char *shown = connect_shown_value(&check->layout, setting);
     if (shown != setting->value) keep_secret(check, value, CONNECT_MASK, SHORTEST_PASSWORD);
+    if (shown != setting->value && *value && reference_find(setting->value).len <= 0)
+        connect_warning_add(&check->problems, setting->name,
+                            "%.200s is stored in the config topic, where whoever may read that sees it. To "
+                            "avoid that, give it by a config provider, as in ${file:PATH:KEY}.",
+                            setting->name);
 
     /* A section gets only what is right. A name has at most one problem, however many sections know it. */
     int problems_n = check->problems.all.n;

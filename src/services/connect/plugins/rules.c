@@ -289,6 +289,16 @@ static void check_topic_group(struct connect_check *check, const struct connect_
     }
 }
 
+static void warn_of_dropped_records(struct connect_check *check, const struct connect_section *common) {
+    bool is_sink = check->layout.plugin->kind == CONNECT_SINK;
+    if (strcasecmp(value_in(common, "errors.tolerance") ?: "", "all") != 0) return;
+    if (is_sink && *(value_in(common, DEAD_LETTERS) ?: "")) return;
+
+    connect_warning_add(
+        &check->problems, "errors.tolerance", "With errors.tolerance=all, bad records are dropped. %s",
+        is_sink ? "To keep them, set " DEAD_LETTERS "." : "A source has no dead-letter topic.");
+}
+
 void connect_check_rules(struct connect_check *check) {
     const struct connect_layout *layout = &check->layout;
     const struct connect_section *common = connect_layout_section(layout, SECTION_COMMON, NULL);
@@ -297,6 +307,7 @@ void connect_check_rules(struct connect_check *check) {
     check_aliases(check, common, "transforms");
     check_aliases(check, common, "predicates");
     check_aliases(check, common, "topic.creation.groups");
+    warn_of_dropped_records(check, common);
     if (layout->plugin->kind == CONNECT_SINK) {
         check_sink_topics(check, common);
         check_isolation(check, common);

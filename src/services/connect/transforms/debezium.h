@@ -18,12 +18,14 @@ struct json_expansion {
     struct arena *arena;
     bool keeps_nulls;        /* as optional bytes; otherwise such members are left out */
     bool keeps_empty_arrays; /* as arrays of strings; likewise */
+
+    /* What expansions have lost so far. */
+    bool has_rounded_number, has_twins;
 };
 
 /* Replaces a string that holds a JSON object or array by its value, with a schema that follows from it. The
  * structs are named `name`, `name.member` and so on. false, and nothing is changed: it is not such JSON, or
  * no schema describes it. */
-bool debezium_expand_json(const struct json_expansion *expansion, const char *name,
-                          struct connect_data *data);
+bool debezium_expand_json(struct json_expansion *expansion, const char *name, struct connect_data *data);
 
 #endif

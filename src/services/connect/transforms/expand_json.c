@@ -1,5 +1,6 @@
 /* Finds a schema for the JSON in an outbox's payload, as Debezium's JsonSchemaData does. All is optional. The
  * items of an array must have one type; if they are objects, it has the members of all. */
+#include "services/connect/data/json.h"
 #include "services/connect/data/typed_json.h"
 #include "services/connect/transforms/debezium.h"
 
@@ -100,20 +101,23 @@ static bool describe(const struct json_expansion *expansion, const char *name, c
     return true;
 }
 
-bool debezium_expand_json(const struct json_expansion *expansion, const char *name,
-                          struct connect_data *data) {
-    struct kstr text = data->value.text;
+bool debezium_expand_json(struct json_expansion *expansion, const char *name, struct connect_data *data) {
     struct jvalue json;
-    if (jvalue_parse(text.s, (size_t)text.len, expansion->arena, &json, NULL) || json.kind < J_ARRAY)
+    bool has_twins = false;
+    if (connect_json_parse(data->value.text, expansion->arena, &json, NULL, &has_twins) ||
+        json.kind < J_ARRAY)
         return false;
 
     struct connect_error ignored;
-    const struct typed_json_reader reader = {expansion->arena, &ignored};
+    struct typed_json_losses losses = {0};
+    const struct typed_json_reader reader = {expansion->arena, &ignored, .losses = &losses};
     struct connect_data expanded;
     if (!describe(expansion, name, &json, &expanded.schema) || !expanded.schema ||
         typed_json_read(&reader, expanded.schema, &json, &expanded.value))
         return false;
 
     *data = expanded;
+    expansion->has_rounded_number |= losses.has_rounded_number;
+    expansion->has_twins |= has_twins;
     return true;
 }

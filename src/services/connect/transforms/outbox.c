@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "base/log.h"
+#include "services/connect/data/json.h"
 #include "services/connect/transforms/debezium.h"
 
 enum placement { IN_HEADER, IN_ENVELOPE, IN_PARTITION, PLACEMENTS };
@@ -241,6 +242,21 @@ static bool is_blank(const struct connect_value *value) {
     return true;
 }
 
+static void expand_payload(struct outbox *outbox, struct connect_data *value) {
+    struct connect_task *task = outbox->base.task;
+    struct json_expansion *expansion = &outbox->expansion, before = *expansion;
+    expansion->arena = outbox->base.arena;
+    if (!debezium_expand_json(expansion, outbox->payload, value))
+        LOG_LIMITED(LOG_WARN, "connect",
+                    "an outbox's payload stays a string: no schema describes it as JSON");
+
+    if (expansion->has_twins && !before.has_twins)
+        task->warn(task, CONNECT_JSON_TWINS_WARNING, "an outbox's payload");
+    if (expansion->has_rounded_number && !before.has_rounded_number)
+        task->warn(task, "An outbox's payload has a number with more digits than a double holds, so it is "
+                         "rounded. Send such numbers as strings, or set table.expand.json.payload=false.");
+}
+
 /* record->topic is the text of the routing column. */
 static int set_value(struct outbox *outbox, const struct connect_data *row, struct connect_record *record) {
     struct connect_data *value = &record->value;
@@ -252,11 +268,7 @@ static int set_value(struct outbox *outbox, const struct connect_data *row, stru
         return 0;
     }
 
-    outbox->expansion.arena = outbox->base.arena;
-    if (outbox->expands_json && value->value.type == CONNECT_STRING &&
-        !debezium_expand_json(&outbox->expansion, outbox->payload, value))
-        LOG_LIMITED(LOG_WARN, "connect",
-                    "an outbox's payload stays a string: no schema describes it as JSON");
+    if (outbox->expands_json && value->value.type == CONNECT_STRING) expand_payload(outbox, value);
     return outbox->has_envelope ? wrap_payload(outbox, row, record->topic, value) : 0;
 }
 

@@ -270,6 +270,12 @@ static int open_engine(struct file_source *source, const struct saved_offset *sa
     };
 
     if (saved->state.len < 0) options.first_position = find_first_position(source, saved->position);
+    if (saved->state.len < 0 && saved->position)
+        source->task->warn(source->task,
+                           "The offset of %.400s has only a position, as Kafka Connect writes it. Connect "
+                           "counts characters, so if the file is not ASCII, its last lines may repeat.",
+                           source->path);
+
     int err = files_open(&options, saved->state, &source->input, &source->why);
     if (err == OE_MALFORMED)
         return connect_fail(error, OE_INVALID,

@@ -17,6 +17,13 @@ const char *output_proxy_key(const struct connect_config *config) {
     return is_set(config, HTTP_KEY) ? HTTP_KEY : NULL;
 }
 
+void output_proxy_review(const struct connect_config *config, struct connect_problems *problems) {
+    const char *key = is_set(config, S3_KEY) ? "s3.proxy.user" : "http.proxy.user";
+    if (output_proxy_key(config) && is_set(config, key))
+        connect_warning_add(problems, key,
+                            "The proxy's login is sent without TLS, so keep the proxy in a trusted network.");
+}
+
 static void read_login(const struct connect_config *config, const char *user_key, const char *password_key,
                        struct http_proxy *proxy) {
     if (!is_set(config, user_key)) return;

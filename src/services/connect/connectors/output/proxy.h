@@ -15,6 +15,8 @@
 
 /* The key with which a sink's configuration names a proxy, or NULL if it names none. */
 const char *output_proxy_key(const struct connect_config *config);
+/* Warns if the proxy has a login. Pure. */
+void output_proxy_review(const struct connect_config *config, struct connect_problems *problems);
 /* Reads the proxy, if any, and checks that it may be used for a valid URL. It may block. 0 or OE_INVALID; the
  * caller frees proxy->host in either case. The login is borrowed from the configuration. */
 int output_proxy_read(const struct connect_config *config, const struct connect_guards *guards,

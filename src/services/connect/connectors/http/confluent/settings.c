@@ -3,10 +3,12 @@
 #include "base/java/regex.h"
 #include "kafka/config/text.h"
 #include "services/connect/config/problems.h"
+#include "services/connect/config/reporter.h"
 #include "services/connect/connectors/http/confluent/message.h"
 #include "services/connect/connectors/http/url.h"
 #include "services/connect/connectors/output/confluent.h"
 #include "services/connect/connectors/output/outbound.h"
+#include "services/connect/connectors/output/proxy.h"
 
 enum { AUTH_NONE, AUTH_BASIC, AUTH_OAUTH2 };
 enum { BODY_STRING, BODY_JSON };
@@ -187,6 +189,14 @@ void confluent_http_review(const struct connect_config *config, struct connect_p
     struct confluent_http_settings settings;
     read_all(&settings, config, problems);
     confluent_http_free(&settings);
+
+    bool keeps_failures = *connect_reporter_topic(config, CONNECT_REPORT_ERROR, "any", problems->arena);
+    if (settings.errors != HTTP_ERRORS_FAIL && !keeps_failures)
+        connect_warning_add(problems, "behavior.on.error",
+                            "Records are skipped for good, even if the server is only down. Use fail, or "
+                            "keep them in reporter.error.topic.name.");
+
+    output_proxy_review(config, problems);
     output_warn_unused(config, "reporter.bootstrap.servers",
                        "on where reports go: their topics are in this cluster", problems);
     if (!*connect_config_text(config, "http.proxy.host"))

@@ -153,6 +153,20 @@ static void delete_old_metadata(const struct iceberg_table *table, const struct 
     }
 }
 
+/* No requirement of a REST catalog rules out a new tag, and the catalog removes a tag with its snapshot. The
+ * log of metadata files shows whether another commit has come between. */
+static void warn_of_lost_tags(const struct iceberg_table *table, const struct iceberg_metadata *next) {
+    const struct jvalue *log = jvalue_get(next->json, "metadata-log");
+    const char *previous = jvalue_count(log) ? logged_file(log, jvalue_count(log) - 1) : NULL;
+    if (!previous || !*table->metadata->url || !strcmp(previous, table->metadata->url)) return;
+
+    table->task->warn(
+        table->task,
+        "Another engine changed the table %s just as its old snapshots expired. If it put a tag "
+        "or a branch on one of those, that is lost.",
+        table->name);
+}
+
 int iceberg_table_commit(struct iceberg_table *table, const struct iceberg_update *update,
                          struct connect_error *error) {
     struct connect_task *task = table->task;
@@ -160,6 +174,7 @@ int iceberg_table_commit(struct iceberg_table *table, const struct iceberg_updat
     int err = table->catalog->commit(table->catalog, table->name, table->metadata, update, &version, error);
     if (!err) {
         table->conflicts = 0;
+        if (table->settings->catalog_uri && update->expired_n) warn_of_lost_tags(table, version);
         if (table->settings->catalog_uri) delete_old_metadata(table, version);
         return accept_version(table, version, error);
     }

@@ -5,6 +5,7 @@
 #include "base/crc32c.h"
 #include "kafka/config/text.h"
 #include "services/connect/config/problems.h"
+#include "services/connect/connectors/output/proxy.h"
 #include "services/connect/connectors/output/confluent.h"
 
 #define PROVIDER "s3.credentials.provider."
@@ -185,6 +186,7 @@ void confluent_s3_review(const struct connect_config *config, struct connect_pro
                        "here: each record keeps its own schema, and a change of schema begins a new object",
                        problems);
 
+    output_proxy_review(config, problems);
     const char *proxy = connect_config_text(config, "s3.proxy.url");
     if (!*proxy)
         output_warn_unused(config, "s3.proxy.user,s3.proxy.password", "without s3.proxy.url", problems);
