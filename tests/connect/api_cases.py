@@ -245,7 +245,8 @@ class Day:
         self.ask("restart a task", f"POST {at}/tasks/0/restart")
         self.ask("restart no task", f"POST {at}/tasks/1/restart")
 
-        self.ask("patch", f"PATCH {at}/config", {"errors.log.enable": None, "errors.tolerance": "all"}, changed)
+        self.ask("patch", f"PATCH {at}/config", {"errors.log.enable": None, "errors.tolerance": "all"},
+                 lambda answer: {name: part for name, part in changed(answer).items() if name != "warnings"})  # fmt: skip
         self.ask("a wrong patch", f"PATCH {at}/config", {"topic": None})
         self.ask("another name", f"PUT {at}/config", {**self.source, "name": "other"}, whole)
         self.ask("patched", f"GET {at}/config")

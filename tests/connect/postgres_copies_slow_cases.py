@@ -95,9 +95,9 @@ def wait_equal(node, database, table="items", copy="copy", columns="*"):
 
 @case(seconds=600, needs=())
 def plain_json_for_columns_with_another_scale_or_precision():
-    source = "id numeric(6,1), made timestamp(3), price numeric(10,2), at timestamp(3), fine timestamp, day date, clock time(3), prices numeric(5,1)[]"
-    target = "id numeric(8,3), made timestamp, price numeric(12,4), at timestamp, fine timestamp(3), day timestamp, clock time, prices numeric[]"
-    compared = "id::float, made, price::float, at, fine, day::date, clock, prices::float[]"
+    source = "id numeric(6,1), made timestamp(3), price numeric(10,2), at timestamp(3), fine timestamp, day date, clock time(3), fees numeric(5,1)[]"
+    target = "id numeric(8,3), made timestamp, price numeric(12,4), at timestamp, fine timestamp(3), day timestamp, clock time, fees numeric[]"
+    compared = "id::float, made, price::float, at, fine, day::date, clock, fees::float[]"
     insert = "insert into items values ({}, '2026-01-02', 1299.99, '2026-03-04 05:06:07.089', '2026-03-04', '2026-03-04', '05:06', '{{1.5}}')".format
     with logical_postgres() as database, ConnectNode() as node:
         database.rows(f"create table items ({source}, primary key (id, made)); create table copy ({target}, primary key (id, made)); {insert(1.5)}")

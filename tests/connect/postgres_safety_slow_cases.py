@@ -799,6 +799,22 @@ def a_connector_that_has_sent_a_hidden_key_only_warns():
 
 
 @case(seconds=600, needs=())
+def a_parent_that_joins_the_lists_has_sent_no_keys():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table people (mail text primary key); create table staff (id int primary key) inherits (people)")
+        database.rows("create table visits (mail text primary key) partition by list (mail); create table rest partition of visits default")
+        start(node, database, "one", {"column.exclude.list": ".*mail", "table.include.list": "public.staff", "publish.via.partition.root": "true"})
+        database.rows("insert into staff values ('sesame', 1)")
+        has_no_secret(node, "staff")
+
+        node.change("one", {"table.include.list": "public.staff,public.visits"})
+        node.wait_trace("one", "mail of public.visits is hidden")
+        database.rows("insert into visits values ('sesame')")
+        check("mail of public.visits is hidden" in node.wait_failed("one"), "the task's trace")
+        equal(node.records("one.public.visits"), [], "the records")
+
+
+@case(seconds=600, needs=())
 def masks_that_hide_nothing():
     with logical_postgres() as database, ConnectNode() as node:
         database.rows("create table people (id int primary key, mail text, pin text, age int, photo bytea)")

@@ -70,6 +70,13 @@ class Table:
     def replace_child(self):
         return [*self.add_child(), f"drop table {self.children.pop(-2)}"] if self.children else []
 
+    def detach_child(self):
+        if not self.children:
+            return []
+
+        statements, child = self.add_child(), self.children.pop(-2)
+        return [*statements, self.alter(f"detach partition {child}") if self.kind == "partitioned" else f"alter table {child} no inherit {self.name}"]
+
     def target(self):
         """The table that gets the rows."""
         return self.children[-1] if self.children else self.name
@@ -180,5 +187,5 @@ class Table:
 WRITES = (Table.insert, Table.insert, Table.update)
 ORDINARY = (Table.add, Table.add_two, Table.add_as_django_does, Table.add_and_backfill, Table.add_child, Table.drop)
 RISKY = (Table.add_filled, Table.add_secret, Table.rename, Table.rename_secret, Table.rename_secret, Table.drop_secret, Table.alter_any,
-         Table.replace_child, Table.index_secret, Table.change_key, Table.rename_drop_and_add, Table.add_secret_and_rename,
-         Table.add_secret_and_rename)  # fmt: skip
+         Table.replace_child, Table.detach_child, Table.index_secret, Table.change_key, Table.rename_drop_and_add,
+         Table.add_secret_and_rename, Table.add_secret_and_rename)  # fmt: skip

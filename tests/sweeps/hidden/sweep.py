@@ -122,7 +122,8 @@ class Case:
 def migrate(case, table):
     actions = (*WRITES, *ORDINARY, *(() if case.is_ordinary else RISKY))
     statements = [sql for _ in range(case.chance.randint(2, 6)) for sql in case.chance.choice(actions)(table)]
-    case.execute(statements + table.insert())
+    is_dropped = not case.is_ordinary and case.chance.random() < 0.1
+    case.execute(statements + table.insert() + [f"drop table {table.name} cascade"] * is_dropped)
 
 
 def play(case):

@@ -1,6 +1,6 @@
-/* A logical type of the schema, or a header of ottla's source, says what a value means. Otherwise the column's
- * type says it, and the value is read as Debezium encodes that type: a number for a date counts days, and a
- * string for bytea is base64. Any other string is taken to be PostgreSQL's own text.
+/* A logical type of the schema, or a header of ottla's source, says what a value means. Otherwise the
+ * column's type says it, and the value is read as Debezium encodes that type: a number for a date counts
+ * days, and a string for bytea is base64. Any other string is taken to be PostgreSQL's own text.
  *
  * Nothing is guessed: "1234" for a numeric column can be digits or base64, and is refused unless the settings
  * or the record tell which. */

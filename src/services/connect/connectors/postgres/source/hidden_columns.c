@@ -158,7 +158,7 @@ static int add_former_parents(struct review *review, struct connect_error *error
     vec_each (parent, &table->parents)
         if (cdc_settings_may_hide_in(review->settings, parent->schema, parent->name) &&
             cdc_seen_table_add_parent(seen, parent->id, parent->schema, parent->name))
-            seen->has_unstored_parents = review->hidden->has_unstored = true;
+            seen->is_unstored = review->hidden->has_unstored = true;
 
     const struct cdc_attributes *attributes = &review->attributes;
     bool is_unknown = attributes->are_unknown;
@@ -441,16 +441,11 @@ int cdc_hidden_review(struct cdc_hidden_columns *hidden, struct postgres *db, st
                       struct connect_error *error) {
     if (!cdc_settings_hides_columns(settings)) return 0;
 
-    struct cdc_seen_table *seen = cdc_hidden_find_table(hidden, table->id);
-    bool has_sent_keys = hidden->newest_table == CDC_INHERITED_CONNECTOR ||
-                         (seen->last_column && table->id <= hidden->newest_table);
-
     int rc = review_columns(&(struct review){hidden, db, settings, table}, purpose, error);
     if (!rc) rc = cdc_table_choose_key(table, settings, error);
     if (rc) return rc;
 
-    const struct cdc_column *exposed =
-        cdc_hidden_keys_review(hidden, table, settings, purpose, has_sent_keys);
+    const struct cdc_column *exposed = cdc_hidden_keys_review(hidden, table, settings, purpose);
     return exposed && purpose == CDC_HIDDEN_CHECK ? cdc_fail_hidden_key(table, exposed, error) : 0;
 }
 

@@ -30,10 +30,9 @@ struct cdc_seen_table {
     int64_t last_column; /* the columns up to this number have been reviewed */
     char *key_columns;   /* those that keys may have (hidden_keys.c), or NULL */
     bool is_key_reviewed;
-    bool is_unstored;
-
+    bool was_sent;                  /* the connector had been sending the table when this task started */
     VEC(struct cdc_parent) parents; /* all that it has had, if a pattern might hide a column of theirs */
-    bool has_unstored_parents;
+    bool is_unstored;
 };
 
 /* Values of newest_table before the first read of the catalog. */

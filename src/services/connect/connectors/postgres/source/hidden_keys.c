@@ -74,9 +74,12 @@ static bool is_usual_omitted_key(const struct cdc_seen_table *seen, const struct
 
 const struct cdc_column *cdc_hidden_keys_review(struct cdc_hidden_columns *hidden, struct cdc_table *table,
                                                 const struct cdc_settings *settings,
-                                                enum cdc_hidden_purpose purpose, bool has_sent_keys) {
+                                                enum cdc_hidden_purpose purpose) {
     struct cdc_seen_table *seen = cdc_hidden_find_table(hidden, table->id);
     const struct cdc_column *exposed = NULL;
+
+    /* The connector may have been sending the table before it kept these notes. */
+    bool has_sent_keys = seen->was_sent || hidden->newest_table == CDC_INHERITED_CONNECTOR;
 
     for (int i = 0; i < table->key_n; i++) {
         const struct cdc_column *column = &table->columns[table->key[i]];

@@ -10,11 +10,10 @@
 /* A column of the key that is masked or excluded, and not approved. */
 const struct cdc_column *cdc_find_hidden_key(const struct cdc_table *table,
                                              const struct cdc_settings *settings);
-/* Notes which columns the key may have, and returns one that it may not have.
- * has_sent_keys: the connector was sending this table before it kept such notes. */
+/* Notes which columns the key may have, and returns one that it may not have. */
 const struct cdc_column *cdc_hidden_keys_review(struct cdc_hidden_columns *hidden, struct cdc_table *table,
                                                 const struct cdc_settings *settings,
-                                                enum cdc_hidden_purpose purpose, bool has_sent_keys);
+                                                enum cdc_hidden_purpose purpose);
 
 /* Returns OE_INVALID. */
 int cdc_fail_hidden_key(const struct cdc_table *table, const struct cdc_column *column,

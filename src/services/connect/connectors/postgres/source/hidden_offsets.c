@@ -8,8 +8,7 @@
 #include "services/connect/connectors/postgres/source/hidden_columns.h"
 
 #define COLUMN_PARTITION SOURCE_PRIVATE_PARTITION "\"hidden_column %" PRId64 ".%" PRId64 " %" PRIx64 "\"}"
-#define PARENTS_PARTITION SOURCE_PRIVATE_PARTITION "\"parents %" PRId64 "\"}"
-#define KEY_PARTITION SOURCE_PRIVATE_PARTITION "\"key_columns %" PRId64 "\"}"
+#define TABLE_PARTITION SOURCE_PRIVATE_PARTITION "\"key_columns %" PRId64 "\"}"
 
 enum { JSON_MEMORY = 1 << 20, NUMBER_MAX = 1600 /* PostgreSQL's limit */ };
 
@@ -46,7 +45,7 @@ static void load_parents(struct cdc_hidden_columns *hidden, int64_t table_id, co
     }
 }
 
-/* Any other offset is ignored. */
+/* Any other offset is ignored. Older ones have a table's parents in an offset of their own. */
 static void load_offset(struct cdc_hidden_columns *hidden, const struct jvalue *json) {
     struct cdc_hidden_column column = {0};
     jvalue_integer(jvalue_get(json, "oid"), 0, INT64_MAX, &column.table_id);
@@ -113,47 +112,37 @@ void cdc_hidden_free(struct cdc_hidden_columns *hidden) {
     hashmap_free_with_values(&hidden->seen_versions);
 }
 
-/* NULL: the arena is full. */
-static const char *write_column(const struct cdc_hidden_column *column, struct arena *arena) {
-    struct json json = {0};
-    strbuf_init(&json.out, JSON_MEMORY);
-    json_open(&json, '{');
-    json_int(&json, "oid", column->table_id);
-    json_int(&json, "number", column->number);
-    json_int(&json, "evidence", column->is_suspected ? EVIDENCE_OF_PATTERN : 0);
-    json_int(&json, "dropped_lsn", column->dropped_lsn);
-    json_bool(&json, "is_inherited", column->is_inherited);
-    json_bool(&json, "is_of_parent", column->is_of_parent);
-    json_text(&json, "schema", column->schema);
-    json_text(&json, "table", column->table);
-    json_text(&json, "hidden_column", column->name);
-    json_close(&json, '}');
-
-    const char *offset = arena_strndup(arena, strbuf_str(&json.out), json.out.len);
-    strbuf_free(&json.out);
-    return offset;
+static void write_column(const struct cdc_hidden_column *column, struct json *json) {
+    json_open(json, '{');
+    json_int(json, "oid", column->table_id);
+    json_int(json, "number", column->number);
+    json_int(json, "evidence", column->is_suspected ? EVIDENCE_OF_PATTERN : 0);
+    json_int(json, "dropped_lsn", column->dropped_lsn);
+    json_bool(json, "is_inherited", column->is_inherited);
+    json_bool(json, "is_of_parent", column->is_of_parent);
+    json_text(json, "schema", column->schema);
+    json_text(json, "table", column->table);
+    json_text(json, "hidden_column", column->name);
+    json_close(json, '}');
 }
 
-/* NULL: the arena is full. */
-static const char *write_parents(struct cdc_seen_table *seen, struct arena *arena) {
-    struct json json = {0};
-    strbuf_init(&json.out, JSON_MEMORY);
-    json_open(&json, '{');
-    json_int(&json, "oid", seen->id);
-    json_open_member(&json, "parents", '[');
-    vec_each (parent, &seen->parents) {
-        json_open(&json, '{');
-        json_int(&json, "oid", parent->id);
-        json_text(&json, "schema", parent->schema);
-        json_text(&json, "table", parent->name);
-        json_close(&json, '}');
-    }
-    json_close(&json, ']');
-    json_close(&json, '}');
+static void write_table(struct cdc_seen_table *seen, struct json *json) {
+    json_open(json, '{');
+    json_int(json, "oid", seen->id);
+    json_int(json, "last_column", seen->last_column);
+    json_text(json, "key_columns", seen->key_columns ?: "");
+    json_bool(json, "reviewed", seen->is_key_reviewed);
 
-    const char *offset = arena_strndup(arena, strbuf_str(&json.out), json.out.len);
-    strbuf_free(&json.out);
-    return offset;
+    json_open_member(json, "parents", '[');
+    vec_each (parent, &seen->parents) {
+        json_open(json, '{');
+        json_int(json, "oid", parent->id);
+        json_text(json, "schema", parent->schema);
+        json_text(json, "table", parent->name);
+        json_close(json, '}');
+    }
+    json_close(json, ']');
+    json_close(json, '}');
 }
 
 static uint64_t hash_names(const struct cdc_hidden_column *column) {
@@ -162,11 +151,15 @@ static uint64_t hash_names(const struct cdc_hidden_column *column) {
     return hash_bytes(column->name, strlen(column->name), hash);
 }
 
-/* false: the arena was too full for one of the two. */
-static bool add_offset(struct source_batch *batch, const char *partition, const char *offset) {
-    if (partition && offset)
-        vec_push(&batch->offsets, (struct source_offset){kstr_of(partition), kstr_of(offset)});
-    return partition && offset;
+/* Frees the JSON. `partition` is NULL if the arena was full. */
+static int add_offset(struct source_batch *batch, const char *partition, struct json *json,
+                      struct connect_error *error) {
+    const char *offset = arena_strndup(batch->arena, strbuf_str(&json->out), json->out.len);
+    strbuf_free(&json->out);
+    if (!partition || !offset) return cdc_fail_size(NULL, error);
+
+    vec_push(&batch->offsets, (struct source_offset){kstr_of(partition), kstr_of(offset)});
+    return 0;
 }
 
 int cdc_hidden_store(struct cdc_hidden_columns *hidden, struct source_batch *batch,
@@ -174,33 +167,25 @@ int cdc_hidden_store(struct cdc_hidden_columns *hidden, struct source_batch *bat
     if (!hidden->has_unstored) return 0;
     hidden->has_unstored = false;
 
-    struct arena *arena = batch->arena;
+    int rc = 0;
     vec_each (column, &hidden->all) {
-        if (!column->is_unstored) continue;
+        if (rc || !column->is_unstored) continue;
         column->is_unstored = false;
 
-        const char *partition =
-            arena_printf(arena, COLUMN_PARTITION, column->table_id, column->number, hash_names(column));
-        if (!add_offset(batch, partition, write_column(column, arena))) return cdc_fail_size(NULL, error);
+        struct json json = {.out.limit = JSON_MEMORY};
+        write_column(column, &json);
+        const char *partition = arena_printf(batch->arena, COLUMN_PARTITION, column->table_id, column->number,
+                                             hash_names(column));
+        rc = add_offset(batch, partition, &json, error);
     }
 
     hashmap_each (struct cdc_seen_table, seen, &hidden->tables) {
-        if (!seen->has_unstored_parents) continue;
-        seen->has_unstored_parents = false;
-
-        if (!add_offset(batch, arena_printf(arena, PARENTS_PARTITION, seen->id), write_parents(seen, arena)))
-            return cdc_fail_size(NULL, error);
-    }
-
-    hashmap_each (struct cdc_seen_table, seen, &hidden->tables) {
-        if (!seen->is_unstored) continue;
+        if (rc || !seen->is_unstored) continue;
         seen->is_unstored = false;
 
-        const char *offset = arena_printf(
-            arena, "{\"oid\":%" PRId64 ",\"key_columns\":\"%s\",\"reviewed\":%s,\"last_column\":%" PRId64 "}",
-            seen->id, seen->key_columns ?: "", seen->is_key_reviewed ? "true" : "false", seen->last_column);
-        if (!add_offset(batch, arena_printf(arena, KEY_PARTITION, seen->id), offset))
-            return cdc_fail_size(NULL, error);
+        struct json json = {.out.limit = JSON_MEMORY};
+        write_table(seen, &json);
+        rc = add_offset(batch, arena_printf(batch->arena, TABLE_PARTITION, seen->id), &json, error);
     }
-    return 0;
+    return rc;
 }

@@ -111,6 +111,7 @@ static void load_fingerprint(struct cdc_migrations *migrations, const struct sou
     /* A renamed table also has the fingerprint of its old name. */
     struct cdc_seen_table *seen = cdc_hidden_find_table(migrations->hidden, fingerprint.id);
     if (fingerprint.last_column > seen->last_column) seen->last_column = fingerprint.last_column;
+    seen->was_sent |= fingerprint.is_published;
     keep_fingerprint(migrations, &fingerprint);
 }
 
