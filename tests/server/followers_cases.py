@@ -279,6 +279,19 @@ def a_harmless_repair_from_a_cleaned_copy_needs_no_rebuild():
 
 
 @case(needs=("java",), seconds=240)
+def a_repair_that_apache_kafka_cannot_check_gets_a_warning():
+    with cluster(kafka=1, log_cleaner_enable=("true", "true", "false", "true")) as nodes:
+        create(nodes, [1, 3], COMPACTED)
+        write(nodes[1], [(b"kept", b"1"), (b"filler", b"x")])
+        clean_until(nodes[1], lambda: all(offset != 1 for offset, _, _ in read(nodes[1])), "a gap")
+        stop(nodes[3])
+        os.remove(f"{nodes[3].data}/t-0/{0:020}.log")
+
+        nodes[3].start()
+        wait_for(lambda: nodes[3].says("keys may be missing or deleted ones may be back. Broker 1 cannot check"), "the warning", 60)
+
+
+@case(needs=("java",), seconds=240)
 def no_tombstone_is_missed_under_apache_kafka():
     with cluster(kafka=1) as nodes:
         away_during_a_purge(nodes)

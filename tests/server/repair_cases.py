@@ -341,6 +341,28 @@ def the_coordinator_knows_a_commit_that_the_only_copy_has_lost():
         wait_for(lambda: stable_offset() == 4, "both transactions to have ended", 40)
         read = run([ottla_binary(), "consume", "t", "-e", "--isolation", "read_committed", "-b", nodes[1].bootstrap])
         equal(read, "committed\n", "the records")
+        check(not nodes[1].says(f"producer {newer['producerId']} stays open"), "a warning of the commit that is known")
+
+
+@case(seconds=120, needs=())
+def a_marker_that_nothing_can_prove_gets_a_warning():
+    """Bytes are missing, so the transaction index may lack an abort too."""
+    one_copy = {"transaction_state_log_replication_factor": 1, "transaction_state_log_min_isr": 1, "transaction_state_log_num_partitions": 2}
+    with Nodes(BOTH, **one_copy) as nodes:
+        nodes[1].ask("CreateTopics", 7, topics=[{"name": "t", "numPartitions": 1, "replicationFactor": 1}], timeoutMs=10000)
+        nodes.in_sync(nodes[1], "t", 1)
+        with wire.Connection(nodes[1].bootstrap) as c:
+            transaction = begin_transaction(c, "only", b"committed")
+            equal(c.call("EndTxn", 5, committed=True, **transaction)["errorCode"], 0, "the commit")
+            wait_for(lambda: "CompleteCommit" in str(c.call("DescribeTransactions", 0, transactionalIds=["only"])), "the marker")
+
+        nodes[1].kill()
+        (path,) = segments(nodes[1])
+        (_, records), _ = headers_of(path.read_bytes())
+        path.write_bytes(records)
+        nodes[1].start()
+        wait_for(lambda: nodes[1].says("offsets 1 to 1 are lost"), "the repair")
+        check(nodes[1].says(f"the transaction of producer {transaction['producerId']} stays open"), "no warning")
 
 
 main()

@@ -224,9 +224,11 @@ def lost_records_free_no_id():
             log.write(b"D")
         broker.start().wait_for_log("offsets 1 to 1 are lost")
 
-        with Web(broker.bootstrap) as web:
+        log = pathlib.Path(broker.properties).with_name("web.log")
+        with log.open("wb") as file, Web(broker.bootstrap, log=file) as web:
             levels = itertools.cycle(["FULL", "NONE"])
             wait_for(lambda: Registry(web.address).get("/subjects") == ["s"], "the registry")
+            check("are lost: schemas may be missing, and their versions may be given out again" in log.read_text(), "no warning")
             run([ottla_binary(), "config", "set", "topic", "_schemas", "min.compaction.lag.ms=0", "--force", "-b", broker.bootstrap])
 
             def is_compacted(changes=itertools.count(1)):

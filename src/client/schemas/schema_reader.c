@@ -29,7 +29,8 @@ static void take_batch(void *context, const uint8_t *batch) {
     /* No replica had an intact copy of these records. They will not come back, so the registry continues
      * without them. */
     LOG_LIMITED(LOG_ERROR, "schemas",
-                "offsets %lld to %lld of " SCHEMAS_TOPIC " are lost: schemas may be missing",
+                "offsets %lld to %lld of " SCHEMAS_TOPIC " are lost: schemas may be missing, and their "
+                "versions may be given out again. Import the missing ones from a backup",
                 (long long)batch_base_offset(batch), (long long)batch_last_offset(batch));
     registry_replay_loss(r->registry, (int64_t)batch_last_offset_delta(batch) + 1);
     r->changes++;

@@ -229,13 +229,7 @@ static enum txn_report ask_coordinator(void *ctx, int64_t producer_id, int16_t e
             (long long)producer_id, copies_why(a->round->copies));
         return TXN_NO_ANSWER;
     }
-    if (report == TXN_ENDED) return report;
-
-    LOG_WARN("replica",
-             "%s: the transaction of producer %lld stays open across the lost offsets. If its commit marker "
-             "was among them, it ends as the producer's next transaction does",
-             log_name(a->replica->log), (long long)producer_id);
-    return TXN_IN_DOUBT;
+    return report == TXN_ENDED ? TXN_ENDED : TXN_IN_DOUBT;
 }
 
 /* Gives up the records that no replica has, up to the next one that some replica does have. */

@@ -274,6 +274,13 @@ int journal_replay(struct logdir *d, bool whole, bool *writes_failed, struct jou
     bool exists = files[0].file || files[1].file;
     int older = files[1].generation < files[0].generation;
 
+    /* A clean stop removes the journal before it leaves its marker, so this marker is another program's. */
+    if (!err && exists && d->was_clean)
+        LOG_WARN("storage",
+                 "%s was used by another program after ottla crashed, so its journal is discarded. If that "
+                 "crash was a power cut, the last flushed records are lost on this node",
+                 d->path);
+
     if (!err && exists && !whole) {
         write_marks_void_past(d); /* the next start would not learn of failed writes again */
 

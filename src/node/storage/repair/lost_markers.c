@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "kafka/record/batch.h"
 #include "node/storage/directory/logdir.h"
 
@@ -147,26 +148,33 @@ static bool may_ask_coordinator(const struct log *l) {
 }
 
 /* Sorts the transactions that were open before the hole and are not known to be aborted: `commits` gets those
- * that have ended, and `doubtful` those that recovery may have left open only because it found no marker. */
+ * that have ended, `doubtful` those that recovery may have left open only because it found no marker, and
+ * `unknown` those of which nothing can be proven. The others are still open. */
 static int list_commits(struct log *l, const struct lost_part *part, const struct replay *before,
-                        struct lost_markers *commits, struct lost_markers *doubtful) {
+                        struct lost_markers *commits, struct lost_markers *doubtful,
+                        struct lost_markers *unknown) {
     const struct producers *p = &before->producers;
-    if (may_lack_an_index(l, part->from)) return 0;
+    bool has_every_index = !may_lack_an_index(l, part->from);
 
     for (int i = 0; i < p->ongoing.n; i++) {
         struct lost_marker txn = marker_of(p, p->ongoing.at[i].producer_id);
         bool is_certain = txn.last_record >= before->damaged_until && has_seen(l, part, txn.last_record);
-        if (!is_certain) continue;
 
-        if (has_ended(l, &txn))
+        if (!has_every_index || !is_certain)
+            vec_push(unknown, txn);
+        else if (has_ended(l, &txn))
             vec_push(commits, txn);
         else if (may_ask_coordinator(l))
             vec_push(doubtful, txn);
+        else if (log_is_incomplete(l))
+            vec_push(unknown, txn);
     }
+    if (!has_every_index) return 0;
 
     struct segment *s = log_floor(l, part->range->segment);
     int err = drop_aborted(l, s, commits);
-    return err ? err : drop_aborted(l, s, doubtful);
+    if (!err) err = drop_aborted(l, s, doubtful);
+    return err ? err : drop_aborted(l, s, unknown);
 }
 
 static int list_aborts(struct log *l, const struct lost_part *part, const struct producers *before,
@@ -186,14 +194,16 @@ static int list_aborts(struct log *l, const struct lost_part *part, const struct
 
 /* ---- for the repair ---- */
 
-/* Adds the doubtful transactions that their coordinators have ended to `commits`. Without the lock. */
+/* Adds the doubtful transactions that their coordinators have ended to `commits`, and the others to
+ * `unknown`. Without the lock. */
 static int ask_coordinators(const struct lost_part *part, const struct lost_markers *doubtful,
-                            struct lost_markers *commits) {
+                            struct lost_markers *commits, struct lost_markers *unknown) {
     for (int i = 0; i < doubtful->n; i++) {
         const struct lost_marker *txn = &doubtful->at[i];
         enum txn_report report = part->coordinator->ask(part->coordinator->ctx, txn->producer_id, txn->epoch);
         if (report == TXN_NO_ANSWER) return OE_AGAIN;
-        if (report == TXN_ENDED) vec_push(commits, *txn);
+        struct lost_markers *to = report == TXN_ENDED ? commits : unknown;
+        vec_push(to, *txn);
     }
     return 0;
 }
@@ -201,7 +211,7 @@ static int ask_coordinators(const struct lost_part *part, const struct lost_mark
 int lost_markers_find(struct log *l, const struct lost_part *part, struct lost_markers *found) {
     int64_t base = part->range->segment;
     struct replay replay = {.open = found};
-    struct lost_markers aborts = {0}, doubtful = {0};
+    struct lost_markers aborts = {0}, doubtful = {0}, unknown = {0};
     struct verifier v;
     *found = (struct lost_markers){0};
     producers_init(&replay.producers, base);
@@ -211,10 +221,16 @@ int lost_markers_find(struct log *l, const struct lost_part *part, struct lost_m
 
     log_lock(l);
     if (!err && (!l->open || !segment_view_holds(l, part->view))) err = OE_AGAIN;
-    if (!err) err = list_commits(l, part, &replay, found, &doubtful);
+    if (!err) err = list_commits(l, part, &replay, found, &doubtful, &unknown);
     if (!err) err = list_aborts(l, part, &replay.producers, &aborts);
     log_unlock(l);
-    if (!err) err = ask_coordinators(part, &doubtful, found);
+    if (!err) err = ask_coordinators(part, &doubtful, found, &unknown);
+
+    for (int i = 0; !err && i < unknown.n; i++)
+        LOG_WARN("storage",
+                 "%s: the transaction of producer %lld stays open across the lost offsets. If its marker was "
+                 "among them, it ends as the producer's next transaction does",
+                 l->name, (long long)unknown.at[i].producer_id);
 
     /* Transactions that only span the hole must not take the place of a marker that was there. */
     if (!err && found->n) err = replay_until(&replay, &v, UINT32_MAX);
@@ -223,6 +239,7 @@ int lost_markers_find(struct log *l, const struct lost_part *part, struct lost_m
 
     free(aborts.at);
     free(doubtful.at);
+    free(unknown.at);
     verifier_end(&v);
     producers_free(&replay.producers);
     return err == OE_RANGE ? 0 : err;
