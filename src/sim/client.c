@@ -67,8 +67,7 @@ void sim_client_start(struct sim_client *c, struct cluster *cluster, const char 
 
 void sim_client_init_actor(struct sim_client *c, struct sim_actor *actor) {
     actor->name = c->name;
-    actor->script = c->cluster->script;
-    random_seed(&actor->random, random_u64(&c->random));
+    sim_actor_begin(actor, c->cluster->script, random_u64(&c->random));
 }
 
 uint64_t sim_client_below(struct sim_client *c, uint64_t n) { return random_below(&c->random, n); }

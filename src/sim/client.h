@@ -37,7 +37,7 @@ void sim_client_start(struct sim_client *c, struct cluster *cluster, const char 
                       void (*run)(struct sim_client *c));
 /* Closes its connections if they are to another cluster. */
 void sim_client_go_to(struct sim_client *c, struct cluster *site);
-/* Gives an actor the client's name, its cluster's script, and a seed. Call it before anything else is drawn. */
+/* Begins an actor under the client's name. Call it before the client draws anything else. */
 void sim_client_init_actor(struct sim_client *c, struct sim_actor *actor);
 uint64_t sim_client_below(struct sim_client *c, uint64_t n);
 /* The open connection to a member; NULL, after a short pause, if there is none. */

@@ -309,12 +309,9 @@ static void play_episode(struct episode *e, const struct first_fault *fault) {
 void episodes_until(struct trouble *t, int64_t ms) {
     struct cluster *c = t->clusters;
     struct episode e = {.t = t, .c = c, .victim = c->victim};
-    struct sim_actor actor = {.script = c->script,
-                              .name = "episodes",
-                              ACTOR_TABLE(first_faults),
-                              .nodes = c->members_n,
-                              .one_in = ROUNDS_APART};
-    random_seed(&actor.random, random_u64(&t->random));
+    struct sim_actor actor = {
+        .name = "episodes", ACTOR_TABLE(first_faults), .nodes = c->members_n, .one_in = ROUNDS_APART};
+    sim_actor_begin(&actor, c->script, random_u64(&t->random));
     trouble_heal_network(t);
     await(&e, is_in_sync, "the nodes are not in sync");
 

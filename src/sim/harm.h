@@ -40,7 +40,8 @@ bool harm_do(struct member *m, struct random *random, bool whole, struct vote_ha
 void harm_restore_identity(struct member *m, struct harm *harm);
 /* True if the member's metadata directory is like that of a controller that is about to begin a cluster: it
  * has the snapshot that formatting writes, no records, and no promises. Beside partitions, the node must
- * refuse to start then. It must also refuse if it has only a damaged bootstrap.checkpoint to begin with.
+ * refuse to start then. It must also refuse if it has only a damaged bootstrap.checkpoint to begin with: that
+ * takes three harmed files, and the manual promises unaided healing for only one.
  * Call it on the member's host. */
 bool harm_looks_like_new_cluster(struct member *m);
 /* Leaves such a directory as `ottla storage format --no-initial-controllers` would, but with the same

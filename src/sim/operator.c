@@ -30,7 +30,7 @@ struct operator_client {
     struct sim_client *c;
     struct client_connection *k;
     struct arena arena;
-    struct random choices;        /* of the present step */
+    struct random choices;        /* seeded by the present step */
     int32_t partitions;           /* the last requested partition count of its own topic */
     const struct member *removed; /* a voter that must be added again, or NULL */
 };

@@ -165,8 +165,8 @@ static void check_reader(struct restorer *r, struct position_reader *reader,
         client_history_broken(h, "P2: a reader at offset %d gets the verdict %d for offset %lld",
                               reader->read.n, check.verdict, (long long)check.offset);
 
-    /* Tags alone would be more than the manual promises: "When a log is cut" in reliability.md says that a
-     * power cut can take one. Then ottla's readers compare the last record (client/fetch/divergence.c). */
+    /* Tags alone would be more than the manual promises: docs/reference/reliability.md says that a power
+     * cut can take one. Then ottla's readers compare the last record (client/fetch/divergence.c). */
     int last = reader->read.n - 1;
     bool is_unproven = check.verdict == POSITION_SAME && !check.is_proven && last >= 0 && last < log->n;
     if (reader->may_have_lost && is_unproven && log->at[last].number != reader->read.at[last].number)

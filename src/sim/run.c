@@ -225,6 +225,11 @@ static void *conduct(void *arg) {
         check_linked(r, &r->linked);
     else
         for (int i = 0; i < r->clusters_n; i++) check_cluster(r, &r->clusters[i]);
+
+    const char *actor = script_missing_actor(r->options->script);
+    if (actor)
+        client_history_broken(&r->clusters->history,
+                              "the script has steps for %s, which this run does not have", actor);
     r->over = true;
     sim_stop(r->sim);
     return NULL;

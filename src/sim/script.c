@@ -114,6 +114,12 @@ int script_parse(const char *text, size_t size, struct script *script, struct si
     return wrong || !script->is_played ? OE_MALFORMED : 0;
 }
 
+const char *script_missing_actor(const struct script *script) {
+    for (int i = 0; i < script->steps.n; i++)
+        if (!script->steps.at[i].has_actor) return script->steps.at[i].actor;
+    return NULL;
+}
+
 void script_free(struct script *script) { vec_free(&script->steps); }
 
 /* ---- recording ---- */
@@ -169,6 +175,13 @@ static const struct step_kind *draw_step(struct sim_actor *actor, struct script_
     snprintf(step->kind, sizeof step->kind, "%s", row_at(actor, i)->name);
     record_step(actor->script, step);
     return row_at(actor, i);
+}
+
+void sim_actor_begin(struct sim_actor *actor, const struct script *script, uint64_t seed) {
+    actor->script = script;
+    random_seed(&actor->random, seed);
+    for (int i = 0; i < script->steps.n; i++)
+        script->steps.at[i].has_actor |= !strcmp(script->steps.at[i].actor, actor->name);
 }
 
 bool sim_actor_has_more(struct sim_actor *actor) {

@@ -33,6 +33,7 @@ struct script_step {
     char actor[SCRIPT_NAME], kind[SCRIPT_NAME];
     int node;
     uint32_t seed;
+    bool has_actor; /* one of that name has looked at the script */
 };
 
 struct script {
@@ -50,6 +51,8 @@ struct script {
 int script_parse(const char *text, size_t size, struct script *script, struct sim_run_options *options,
                  struct strbuf *error);
 void script_free(struct script *script);
+/* After a run that has kept its promises: an actor that the script names, and the run lacks; or NULL. */
+const char *script_missing_actor(const struct script *script);
 /* Records the line with the options. */
 void script_record_options(const struct script *script, const struct sim_run_options *options);
 
@@ -76,6 +79,8 @@ struct sim_actor {
 #define ACTOR_TABLE(array)                                                                                   \
     .table = (array), .row_size = sizeof *(array), .rows = sizeof(array) / sizeof *(array)
 
+/* Call this once the name, the table, `nodes` and `one_in` are set. */
+void sim_actor_begin(struct sim_actor *actor, const struct script *script, uint64_t seed);
 /* Returns the row of the step that is due now, or NULL. Then *node is the index of its node, and `choices`
  * is seeded for it. Call it in a task, at times that do not depend on the result of earlier calls that
  * returned NULL. Ends the process if the script has a step that the actor cannot take. */

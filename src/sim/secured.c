@@ -25,7 +25,7 @@ static int draw(unsigned char *to, int n) {
 
 static int always(void) { return 1; }
 
-/* A certificate that signs itself and names every member, also those that a link's second cluster may have. */
+/* A certificate that signs itself and names every member, also those of a link's second cluster. */
 static X509 *make_certificate(const struct cluster *c, EVP_PKEY *key) {
     char names[2 * CLUSTER_MEMBERS * (CLUSTER_NAME + 8)];
     int n = 0;

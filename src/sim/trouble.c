@@ -286,9 +286,8 @@ static const struct fault line_faults[] = {{{"break", 1}, break_line}};
 
 /* Its steps name the members of all clusters, one cluster after the other. */
 static void init_actor(struct trouble *t, struct sim_actor *actor) {
-    actor->script = t->clusters->script;
     for (int i = 0; i < t->clusters_n; i++) actor->nodes += t->clusters[i].members_n;
-    random_seed(&actor->random, random_u64(&t->random));
+    sim_actor_begin(actor, t->clusters->script, random_u64(&t->random));
 }
 
 static void cause_due_fault(struct trouble *t, struct sim_actor *actor) {
@@ -484,8 +483,8 @@ void trouble_until(struct trouble *t, int64_t ms) {
     struct sim_actor of_store = {.name = "store", ACTOR_TABLE(store_faults), .one_in = STORE_ROUNDS_APART};
     struct sim_actor of_line = {.name = "line", ACTOR_TABLE(line_faults), .one_in = LINE_ROUNDS_APART};
     init_actor(t, &of_nodes);
-    init_actor(t, &of_store);
-    init_actor(t, &of_line);
+    if (t->clusters->tiered.store) init_actor(t, &of_store);
+    if (linked) init_actor(t, &of_line);
 
     trouble_heal_network(t);
     round_of(t, true);
