@@ -264,7 +264,10 @@ static void read_again(struct persist *j) {
 static void end_load(struct persist *j) {
     const struct share_state_response *from = j->op.response;
     int16_t error = from ? for_client(from->error) : KERR_UNKNOWN_SERVER_ERROR;
-    if (!error && j->op.api == SHARE_STATE_WRITE) {
+
+    /* A group can do without its first position. If the state has changed meanwhile, the read shows that. */
+    bool has_pin_ended = j->is_pinning && from && !share_retry_helps(from->error);
+    if (has_pin_ended || (!error && j->op.api == SHARE_STATE_WRITE)) {
         read_again(j);
         return;
     }
