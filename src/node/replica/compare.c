@@ -15,6 +15,7 @@
 #include "base/search.h"
 #include "kafka/link/state.h"
 #include "kafka/record/hole.h"
+#include "kafka/record/likeness.h"
 #include "node/replica/replica.h"
 #include "node/replica/role.h"
 #include "node/storage/producers/eras.h"
@@ -99,20 +100,10 @@ int64_t compare_cut_offset(struct log *log, int64_t offset) {
     return start + lower_bound(i, offset - start, has_batch_within(log, start + i, offset));
 }
 
-/* Compaction keeps a batch's offsets, epoch and producer. It changes the CRC only if it removes records or
- * sets the delete horizon, which each replica does at its own time. */
+/* A hole stands for any records, and replicas compact at their own times. */
 static bool is_same_batch(const uint8_t *a, const uint8_t *b) {
     if (batch_is_hole(a) || batch_is_hole(b)) return true;
-
-    bool same_origin =
-        batch_base_offset(a) == batch_base_offset(b) && batch_last_offset(a) == batch_last_offset(b) &&
-        batch_leader_epoch(a) == batch_leader_epoch(b) && batch_producer_id(a) == batch_producer_id(b) &&
-        batch_producer_epoch(a) == batch_producer_epoch(b) &&
-        batch_base_sequence(a) == batch_base_sequence(b);
-    int64_t offsets = (int64_t)batch_last_offset_delta(a) + 1;
-    bool cleaned =
-        batch_count(a) < offsets || batch_count(b) < offsets || batch_has_horizon(a) || batch_has_horizon(b);
-    return same_origin && (cleaned || batch_crc(a) == batch_crc(b));
+    return batch_compare(batch_print_of(a), batch_print_of(b)) != BATCH_IS_OTHER;
 }
 
 /* A damaged header looks like another history. So a difference counts only if the log has verified its own
