@@ -402,5 +402,21 @@ def a_group_that_began_at_the_end_stays_there_until_it_acknowledges():
         broker.start()
 
 
+@own_node
+def a_reset_outlives_a_restart_but_not_a_cut():
+    """The group does not fetch in between."""
+    for kept in 3, 1:
+        with one_node({}) as (broker, queue):
+            write_singly(queue, kept)
+            size = size_of_jobs(broker)
+            write_singly(queue, 3 - kept)
+            queue.reset(3)
+
+            cut_jobs(broker, size)
+            with Worker(queue) as worker:
+                write_singly(queue, 4)
+                equal(worker.take()[0][0], kept, "the first record")
+
+
 if __name__ == "__main__":
     main()

@@ -13,6 +13,7 @@
  *     it has SAME_POSITION. */
 #include "node/coordinator/share/state.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -486,6 +487,13 @@ static bool initialize(struct share_state *s, const struct share_state_request *
         .created_ms = now.wall,
         .written_ms = now.wall,
     };
+
+    char reset[sizeof SHARE_RESET_IN_EPOCH + 12];
+    int32_t epoch = s->env->leader_epoch ? s->env->leader_epoch(s->env->arg, &in->topic, in->partition) : -1;
+    if (in->start_offset > 0 && epoch >= 0) {
+        snprintf(reset, sizeof reset, SHARE_RESET_IN_EPOCH "%d", epoch);
+        k.log_position = kstr_of(reset);
+    }
     return write_snapshot(s, in->group, &in->topic, in->partition, &k);
 }
 

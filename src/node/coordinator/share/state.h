@@ -30,6 +30,10 @@ enum share_state_api {
     SHARE_STATE_SUMMARY,
 };
 
+/* An administrator's start offset has no position in the log. In its place, the state has this word and the
+ * partition's leader epoch at that time (node/server/share_fetch/share_history.h). */
+#define SHARE_RESET_IN_EPOCH "reset-in:"
+
 /* One share partition of a request. */
 struct share_state_request {
     struct kstr key; /* share_state_key() */

@@ -3,6 +3,8 @@
 #include "base/arena.h"
 #include "base/io/fs/file.h"
 #include "base/log.h"
+#include "base/number.h"
+#include "base/prefix.h"
 #include "kafka/link/state.h"
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/share/state.h"
@@ -41,10 +43,26 @@ static bool is_gap(struct log *log, int64_t from, int64_t to, struct arena *aren
     return is_read && batches.n && batches.v[0].base >= to;
 }
 
+/* Whatever a later epoch has written below the start offset is newer than the reset. */
+static int64_t find_fork_since_reset(struct log *log, const struct log_history *history,
+                                     struct kstr epoch_text, int64_t start, struct arena *arena) {
+    int64_t epoch;
+    if (epoch_text.len <= 0 || number_parse(epoch_text, 0, INT32_MAX, &epoch)) return -1;
+
+    for (int32_t i = 0; i < history->epochs_n; i++) {
+        struct epoch_start later = log_history_at(history, i);
+        if (later.epoch <= epoch) continue;
+        return later.offset < start && !is_gap(log, later.offset, start, arena) ? later.offset : -1;
+    }
+    return -1;
+}
+
 static int64_t find_fork(struct log *log, const struct log_history *history, struct kstr text,
                          int64_t delivered_to, struct arena *arena) {
     struct reader_position position;
-    if (!reader_position_parse(&position, text)) return -1;
+    if (!reader_position_parse(&position, text))
+        return find_fork_since_reset(log, history, kstr_after(text, SHARE_RESET_IN_EPOCH), delivered_to,
+                                     arena);
 
     reader_position_move(&position, delivered_to);
     struct position_check check = reader_position_compare(&position, history);

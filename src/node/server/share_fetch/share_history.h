@@ -5,9 +5,10 @@
  * position is compared once, when the state is loaded. The group then goes back to the fork. If nothing shows
  * where that is, it goes back to the log start, since a share group may get a record twice in any case.
  *
- * A state without acknowledgements has no position yet, so its first load writes one. A group that begins at
- * the log's end keeps an unknown start offset until its first acknowledgement, as in Apache Kafka. Meanwhile
- * the position says where it has begun, or each load would skip to the new end. */
+ * A state without acknowledgements has no position yet, so its first load writes one. Until then, a reset has
+ * only the leader epoch of its time. A group that begins at the log's end keeps an unknown start offset until
+ * its first acknowledgement, as in Apache Kafka. Meanwhile the position says where it has begun, or each load
+ * would skip to the new end. */
 #ifndef OTTLA_NODE_SERVER_SHARE_FETCH_SHARE_HISTORY_H
 #define OTTLA_NODE_SERVER_SHARE_FETCH_SHARE_HISTORY_H
 

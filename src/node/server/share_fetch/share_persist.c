@@ -234,8 +234,8 @@ static void begin_truncation(struct persist *j, const struct share_state_respons
 /* A start offset of 0 skips nothing, and one beyond the log's end has no position. A coordinator of Apache
  * Kafka drops the position, so a load tries only once. */
 static bool needs_pinning(const struct persist *j, const struct share_state_response *stored, int64_t start) {
-    if (j->has_pinned || stored->log_position.len > 0 || stored->batches_n || !stored->start_offset)
-        return false;
+    bool has_position = reader_position_parse(&(struct reader_position){0}, stored->log_position);
+    if (j->has_pinned || has_position || stored->batches_n || !stored->start_offset) return false;
     return *j->mark.text && j->mark.end == start;
 }
 
