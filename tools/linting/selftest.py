@@ -4,6 +4,7 @@ import os
 import subprocess
 import tempfile
 
+from .risks import FAILURES, RISKS
 from .tree import CHECKS, Tree
 
 MESON = "sources += files('a.c', 'b.c')\n"
@@ -69,6 +70,10 @@ BAD = [
     ("english", {"src/base/b.c": 'char *s = "the node was away";\n'}, "is unreachable"),
     ("english", {"src/base/b.c": "int lock_patience_ms;\n"}, "write timeout"),
     ("english", {"tests/x.py": 'mend = {}["mend"]\n'}, "write fix"),
+    ("risks", {RISKS: "## New\n| when | what happens |\n|---|---|\n| a | b |\n"}, "has gained a row"),
+    ("risks", {RISKS: "## ottla's own\n| a | b | c |\n"}, "must say why"),
+    ("risks", {RISKS: "## Mixed clusters\n"}, "lower its number"),
+    ("failures", {FAILURES: "0123abcde+  ottla sim --seed 1  # H1\n"}, "a commit that has the failing code"),
     ("dead", {"src/base/c.c": A}, "not built"),
     ("dead", {"src/base/c.h": ""}, "no file includes"),
     ("dead", {"README.md": "See `src/base/gone.c`.\n"}, "there is no src/base/gone.c"),
