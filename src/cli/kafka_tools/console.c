@@ -8,7 +8,6 @@
 #include "base/mem.h"
 #include "cli/client_config.h"
 #include "cli/input.h"
-#include "cli/records/idempotence.h"
 #include "cli/records/kafka.h"
 #include "cli/records/librdkafka_security.h"
 #include "cli/text.h"
@@ -133,12 +132,8 @@ static bool set_idempotence(struct tool_run *r, rd_kafka_conf_t *conf) {
 
 /* As in Java. */
 static bool set_defaults(struct tool_run *r, rd_kafka_type_t type, rd_kafka_conf_t *conf) {
-    if (type == RD_KAFKA_CONSUMER)
-        return is_given(r, "check.crcs") || console_set(r, conf, "check.crcs", "true");
-
-    if (!set_idempotence(r, conf)) return false;
-    repeats_watch(conf);
-    return true;
+    if (type == RD_KAFKA_PRODUCER) return set_idempotence(r, conf);
+    return is_given(r, "check.crcs") || console_set(r, conf, "check.crcs", "true");
 }
 
 rd_kafka_t *console_open(struct tool_run *r, rd_kafka_type_t type, rd_kafka_conf_t *conf,

@@ -136,6 +136,7 @@ struct producer {
     rd_kafka_queue_t *events;
     int64_t in_flight;
     bool has_failed; /* some record */
+    struct repeats *repeats;
 };
 
 static void tell_failure(struct producer *p, void *line, const char *why) {
@@ -168,7 +169,7 @@ static void take_events(struct producer *p, int wait_ms) {
     for (rd_kafka_event_t *e; (e = rdk()->queue_poll(p->events, wait_ms)); wait_ms = 0) {
         size_t n = rdk()->event_type(e) == RD_KAFKA_EVENT_DR ? rdk()->event_message_count(e) : 0;
         p->in_flight -= (int64_t)n;
-        if (n) repeats_count_report(e);
+        if (n) repeats_count_report(p->repeats, e);
         if (n && refused_for_its_records(rdk()->event_error(e))) tell_refusal(p, e);
         for (const rd_kafka_message_t *m; n && (m = rdk()->event_message_next(e));)
             if (m->err) tell_failure(p, m->_private, rdk()->err2str(m->err));
@@ -212,9 +213,9 @@ static bool send_line(struct producer *p, struct line *m, long number) {
     return !p->has_failed;
 }
 
-static bool loop(struct tool_run *r, rd_kafka_t *rk, struct line_reader *v) {
+static bool loop(struct tool_run *r, rd_kafka_t *rk, struct line_reader *v, struct repeats *repeats) {
     bool prompt = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO), ok = true;
-    struct producer p = {r, rk, rdk()->queue_get_main(rk)};
+    struct producer p = {r, rk, rdk()->queue_get_main(rk), .repeats = repeats};
     struct lines input;
     struct line m;
     lines_open(&input, "-", &(struct lines_options){.ends_at_any_cr = true});
@@ -233,7 +234,7 @@ static bool loop(struct tool_run *r, rd_kafka_t *rk, struct line_reader *v) {
 
     lines_close(&input);
     wait_for_deliveries(&p);
-    repeats_warn(tool_get(r, "topic"), NULL);
+    repeats_warn(repeats, tool_get(r, "topic"), NULL);
     rdk()->queue_destroy(p.events);
     return ok;
 }
@@ -317,11 +318,14 @@ static const struct tool tool = {"kafka-console-producer",
 static bool run(struct tool_run *r) {
     struct line_reader reader;
     if (!check(r)) return false;
+
+    struct repeats repeats = {0};
     rd_kafka_conf_t *conf = rdk()->conf_new();
+    repeats_watch(&repeats, conf);
     rd_kafka_t *rk =
         console_open(r, RD_KAFKA_PRODUCER, conf, read_settings(r, &reader) && configure(r, conf));
     if (!rk) return false;
-    bool ok = loop(r, rk, &reader);
+    bool ok = loop(r, rk, &reader, &repeats);
     rdk()->destroy(rk);
     return ok;
 }

@@ -1,6 +1,5 @@
 #include "cli/records/idempotence.h"
 
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,7 +27,9 @@ static bool has_value(const rd_kafka_conf_t *conf, const char *name, const char 
     return !strcmp(text, value);
 }
 
-bool idempotence_is_on(const rd_kafka_conf_t *conf) { return has_value(conf, "enable.idempotence", "true"); }
+static bool is_idempotent(const rd_kafka_conf_t *conf) {
+    return has_value(conf, "enable.idempotence", "true");
+}
 
 /* librdkafka's own default is far above the limit, but gives way to it. */
 static bool wants_many_in_flight(const struct client_config *f) {
@@ -125,7 +126,7 @@ static const char *forbidden_by_cluster(const rd_kafka_conf_t *conf, struct admi
 }
 
 const char *idempotence_choose(struct cli *c, rd_kafka_conf_t *conf, struct admin *admin, const char *topic) {
-    if (idempotence_is_on(conf)) return NULL; /* the user insists on it */
+    if (is_idempotent(conf)) return NULL; /* the user insists on it */
 
     const char *why = forbidden_by_user(c->client_config, conf) ?: forbidden_by_cluster(conf, admin, topic);
     if (!why) rdk()->conf_set(conf, "enable.idempotence", "true", NULL, 0);
@@ -134,35 +135,31 @@ const char *idempotence_choose(struct cli *c, rd_kafka_conf_t *conf, struct admi
 
 /* ---- repeats ---- */
 
-/* A Produce request of librdkafka has one batch, and a batch has one report. So further requests are retries.
- * The requests are counted on librdkafka's threads. */
-static _Atomic int64_t requests_sent;
-static int64_t batches_answered;
-
 static rd_kafka_resp_err_t count_request(rd_kafka_t *rk, int socket, const char *broker, int32_t broker_id,
                                          int16_t api, int16_t version, int32_t correlation, size_t size,
                                          void *opaque) {
-    if (api == API_PRODUCE) requests_sent++;
+    struct repeats *repeats = opaque;
+    if (api == API_PRODUCE) repeats->requests++;
     return RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
 static rd_kafka_resp_err_t begin_counting(rd_kafka_t *rk, const rd_kafka_conf_t *conf, void *opaque,
                                           char *why, size_t why_size) {
-    return rdk()->interceptor_add_on_request_sent(rk, "ottla", count_request, NULL);
+    if (is_idempotent(conf) || has_value(conf, "retries", "0")) return RD_KAFKA_RESP_ERR_NO_ERROR;
+    return rdk()->interceptor_add_on_request_sent(rk, "ottla", count_request, opaque);
 }
 
-void repeats_watch(rd_kafka_conf_t *conf) {
-    if (idempotence_is_on(conf) || has_value(conf, "retries", "0")) return;
-    rdk()->conf_interceptor_add_on_new(conf, "ottla", begin_counting, NULL);
+void repeats_watch(struct repeats *repeats, rd_kafka_conf_t *conf) {
+    rdk()->conf_interceptor_add_on_new(conf, "ottla", begin_counting, repeats);
 }
 
 /* An error of librdkafka's own, which is negative, may be about records that were never in a request. */
-void repeats_count_report(rd_kafka_event_t *report) {
-    batches_answered += rdk()->event_error(report) >= RD_KAFKA_RESP_ERR_UNKNOWN;
+void repeats_count_report(struct repeats *repeats, rd_kafka_event_t *report) {
+    repeats->batches += rdk()->event_error(report) >= RD_KAFKA_RESP_ERR_UNKNOWN;
 }
 
-void repeats_warn(const char *topic, const char *why) {
-    if (requests_sent <= batches_answered) return;
+void repeats_warn(const struct repeats *repeats, const char *topic, const char *why) {
+    if (repeats->requests <= repeats->batches) return;
 
     fprint_escaped(stderr,
                    "ottla: warning: some records may be in '%s' twice: they were sent again after a failed "

@@ -1,7 +1,6 @@
 /* A producer of librdkafka sends a batch again if its answer is lost, and only an idempotent one then stores
  * it once (KIP-98). So commands are idempotent unless the user or the cluster forbids it. Otherwise they
- * count their requests, to say whether records may have been repeated. For one producer in a process, and one
- * thread. */
+ * count their requests, to say whether records may have been repeated. One thread. */
 #ifndef OTTLA_CLI_RECORDS_IDEMPOTENCE_H
 #define OTTLA_CLI_RECORDS_IDEMPOTENCE_H
 
@@ -12,16 +11,22 @@
 /* Turns idempotence on in an otherwise complete configuration, if it is possible. admin NULL: only librdkafka
  * can log in. Returns why it is not possible, as static text; NULL: the producer is idempotent. */
 const char *idempotence_choose(struct cli *c, rd_kafka_conf_t *conf, struct admin *admin, const char *topic);
-bool idempotence_is_on(const rd_kafka_conf_t *conf);
 /* A new producer id, with the epoch 0; -1: the cluster gives none. */
 int64_t idempotence_ask_id(struct admin *admin);
 
-/* Call it before the producer is created. It does nothing for an idempotent one. */
-void repeats_watch(rd_kafka_conf_t *conf);
+/* A Produce request of librdkafka has one batch, and a batch has one report. So further requests are
+ * retries. */
+struct repeats {
+    _Atomic int64_t requests; /* counted on librdkafka's threads, and only without idempotence */
+    int64_t batches;
+};
+
+/* Call it before the producer is created. `repeats` is zeroed, and outlives the producer. */
+void repeats_watch(struct repeats *repeats, rd_kafka_conf_t *conf);
 /* Call it for each delivery report. */
-void repeats_count_report(rd_kafka_event_t *report);
-/* After the last report: prints a warning if a batch was sent more than once. why: from
- * idempotence_choose. */
-void repeats_warn(const char *topic, const char *why);
+void repeats_count_report(struct repeats *repeats, rd_kafka_event_t *report);
+/* After the last report: prints a warning if a batch was sent more than once. why: from idempotence_choose,
+ * or NULL. */
+void repeats_warn(const struct repeats *repeats, const char *topic, const char *why);
 
 #endif

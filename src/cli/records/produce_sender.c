@@ -9,7 +9,6 @@
 
 #include "base/io/clock.h"
 #include "cli/admin.h"
-#include "cli/records/idempotence.h"
 #include "cli/records/kafka.h"
 #include "cli/records/refused_batch.h"
 #include "kafka/record/record.h"
@@ -74,7 +73,7 @@ static void mark_overtaken(struct sender *s, int32_t partition) {
 static void take_report(struct sender *s, rd_kafka_event_t *report) {
     size_t n = rdk()->event_message_count(report);
     s->in_flight -= (int64_t)n;
-    repeats_count_report(report);
+    repeats_count_report(&s->repeats, report);
     if (n && refused_for_its_records(rdk()->event_error(report))) {
         struct admin *admin = s->why_not_idempotent ? NULL : admin_of(s);
         *s->refused_end = refused_batch_create(report, admin ? idempotence_ask_id(admin) : -1);
@@ -236,7 +235,7 @@ void sender_finish(struct sender *s) {
     wait_for_deliveries(s);
     settle_refused(s);
     progress_end(&s->progress);
-    if (s->sent) repeats_warn(s->topic, s->why_not_idempotent);
+    if (s->sent) repeats_warn(&s->repeats, s->topic, s->why_not_idempotent);
 }
 
 int sender_start(struct sender *s) {
@@ -257,7 +256,7 @@ int sender_start(struct sender *s) {
     }
 
     s->why_not_idempotent = idempotence_choose(s->c, conf, admin_of(s), s->topic);
-    repeats_watch(conf);
+    repeats_watch(&s->repeats, conf);
 
     s->rk = kafka_create(RD_KAFKA_PRODUCER, conf);
     if (!s->rk) return CLI_FAILED;

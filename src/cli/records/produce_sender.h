@@ -4,6 +4,7 @@
 #define OTTLA_CLI_RECORDS_PRODUCE_SENDER_H
 
 #include "cli/output.h"
+#include "cli/records/idempotence.h"
 #include "cli/records/librdkafka.h"
 #include "cli/records/produce.h"
 #include "client/admin/admin.h"
@@ -35,8 +36,9 @@ struct sender {
     int64_t complaints;
     int64_t in_doubt;               /* failed records that may have been written nevertheless */
     const char *why_not_idempotent; /* static; NULL: the producer is idempotent */
-    bool timed_out;                 /* a record has */
-    bool was_denied;                /* the ACLs have refused a record */
+    struct repeats repeats;
+    bool timed_out;  /* a record has */
+    bool was_denied; /* the ACLs have refused a record */
 };
 
 /* Creates the producer from the command's options; c, topic and the headers are set. 0, or an exit status
