@@ -27,6 +27,7 @@
 #include "node/server/share_fetch/share_persist.h"
 #include "node/server/share_fetch/share_sessions.h"
 #include "node/server/share_fetch/shares_internal.h"
+#include "node/storage/directory/logdir_watch.h"
 #include "node/storage/log.h"
 
 enum { SESSION_ITEMS = 1 << 20, IDLE_CHECK_MS = 30000, SLOW_CHECK_MS = 1000 };
@@ -365,7 +366,15 @@ static struct shared_partition *make(struct shares *s, struct net *home, struct 
 struct shared_partition *shares_open(struct shares *s, struct net *home, struct kstr group,
                                      const struct uuid *topic, int32_t index, int16_t *error) {
     struct shared_partition *p = shares_get(s, group, topic, index);
+    if (p && logdir_hangs(log_dir(p->replica->log))) {
+        /* If the metadata is on that disk too, this broker never hears of a new leader. Only an error makes
+         * the consumer look for one. */
+        shared_unref(p);
+        *error = KERR_KAFKA_STORAGE_ERROR;
+        return NULL;
+    }
     if (p) return p;
+
     struct replica *replica = lookup_by_id(s->node, topic, index, error);
     if (!replica) return NULL;
     int32_t leader_epoch;

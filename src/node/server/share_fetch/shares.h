@@ -118,7 +118,7 @@ int64_t shares_now(void);
 struct share_sessions *shares_sessions(struct shares *s);
 
 /* Each returns a reference. get: NULL if it is not open. open: opens it and begins to load it; NULL with
- * *error if this node does not lead the partition. On the network loop `home`. */
+ * *error if this node does not lead the partition, or its disk hangs. On the network loop `home`. */
 struct shared_partition *shares_get(struct shares *s, struct kstr group, const struct uuid *topic,
                                     int32_t index);
 struct shared_partition *shares_open(struct shares *s, struct net *home, struct kstr group,
