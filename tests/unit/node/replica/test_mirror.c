@@ -3,6 +3,7 @@
 #include "world.h"
 
 #include "node/cluster/image/snapshot.h"
+#include "node/replica/compare.h"
 #include "node/replica/mirror.h"
 #include "node/replica/role.h"
 #include "node/storage/remote_part.h"
@@ -661,6 +662,28 @@ static void a_comparison_keeps_what_is_committed(void **state) { /* R-404 */
     assert_all_hold(w, 0, 20);
 }
 
+static void retention_during_a_comparison_is_no_difference(void **state) { /* */
+    struct world *w = *state;
+    begin(w);
+    copy_range(w, 0, 10, 1, "a");
+    settle(w);
+    struct replica *follower = replica_at(w, 3);
+    struct comparison comparison = {.epoch = -1};
+    log_lock(follower->log);
+    assert_true(comparison_update(&comparison, follower, MIRROR_EPOCH, true));
+
+    /* The leader's answer is on its way. */
+    for (int64_t offset = comparison.offset; offset < 10; offset++) add(&source, at(offset), 1, "a");
+    assert_int_equal(log_delete_records(follower->log, 10), 0);
+
+    int64_t cut;
+    assert_int_equal(comparison_take(&comparison, follower, source.bytes, source.len, 0, &cut), 0);
+    log_unlock(follower->log);
+    source.len = 0;
+    assert_int_equal(cut, -1);
+    assert_true(comparison.done);
+}
+
 static int compare_with_source(struct replica *p, struct mirror_match *match) {
     log_lock(p->log);
     int err = mirror_compare(p, source.bytes, source.len, WALL_MS, match);
@@ -858,6 +881,7 @@ int main(void) {
         TEST(an_empty_replica_starts_over_too),
         TEST(a_replica_was_down_until_the_mirror_had_ended),
         TEST(a_comparison_keeps_what_is_committed),
+        TEST(retention_during_a_comparison_is_no_difference),
         TEST(a_damaged_header_is_no_difference),
         TEST(replicas_agree_after_any_history),
         TEST(open_transactions_are_aborted),
