@@ -168,11 +168,13 @@ void write_marks_load(struct logdir *d, struct write_marks_past *p) {
     /* One of another directory, of which this is a copy, stays as it is. */
     bool own =
         !err && is_header(p->bytes, n) && ((struct header *)p->bytes)->inode == inode_of(d->fs, d->path);
-    w->bound = own;
     if (own && is_same(d, (struct header *)p->bytes)) {
         index_past_marks(p, n);
         return;
     }
+
+    /* A copy on another file system may have the same inode by chance. */
+    w->bound = own && is_named_for(d, w->name);
     free(p->bytes);
     p->bytes = NULL;
 }
