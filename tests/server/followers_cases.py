@@ -244,29 +244,65 @@ def a_loss_passes_for_no_gap_without_the_checksums():
         equal(keys(nodes[3]), {b"kept", b"filler"}, "the keys that the replica serves")
 
 
+def empty_checksums(node):
+    for path in pathlib.Path(node.data, "t-0").glob(".ottla-checksums-*"):
+        path.write_bytes(b"")
+
+
+def start_leader_that_lacks_a_key(nodes):
+    """Broker 3 leads alone, and nothing in its files shows the loss."""
+    create(nodes, [3, 1, 2], COMPACTED)
+    write(nodes[3], [(b"kept", b"1"), (b"filler", b"x")])
+    clean_until(nodes[3], lambda: all(offset != 1 for offset, _, _ in read(nodes[3])), "a gap")
+    for node in nodes[1], nodes[2], nodes[3]:
+        stop(node)
+    empty_checksums(nodes[3])
+    pathlib.Path(nodes[3].data, f"t-0/{0:020}.log").write_bytes(b"")
+
+    nodes[3].start()
+    await_leader(nodes[3])
+    wait_for(lambda: nodes[3].says("t-0 cannot be read: after its repair"), "the warning", 60)
+
+
+def check_that_the_key_returns(nodes):
+    wait_for(lambda: "is complete again" in pathlib.Path(nodes[3].log).read_text().partition("its keys differ")[2], "the rebuild", 60)
+    await_isr(nodes[1], [1, 2, 3])
+    elect(nodes[3])
+    equal(keys(nodes[3]), {b"kept", b"filler"}, "the keys that the replica serves")
+
+
 @case(needs=(), seconds=120)
 def a_leader_serves_no_keys_before_they_are_compared():
     with cluster() as nodes:
-        create(nodes, [3, 1, 2], COMPACTED)
-        write(nodes[3], [(b"kept", b"1"), (b"filler", b"x")])
-        clean_until(nodes[3], lambda: all(offset != 1 for offset, _, _ in read(nodes[3])), "a gap")
-        for node in nodes[1], nodes[2], nodes[3]:
-            stop(node)
-        for path in [*pathlib.Path(nodes[3].data, "t-0").glob(".ottla-checksums-*"), pathlib.Path(nodes[3].data, f"t-0/{0:020}.log")]:
-            path.write_bytes(b"")
-
-        nodes[3].start()
-        await_leader(nodes[3])
-        wait_for(lambda: offset_at(nodes[3], -1) > 0, "its log to be recovered", 60)
+        start_leader_that_lacks_a_key(nodes)
         equal(fetch(nodes[3], 0)["errorCode"], NOT_LEADER_OR_FOLLOWER, "the answer of the leader, which lacks a key")
-        wait_for(lambda: nodes[3].says("t-0 cannot be read: after its repair"), "the warning", 60)
-
         nodes[1].start()
         nodes[2].start()
-        wait_for(lambda: "is complete again" in pathlib.Path(nodes[3].log).read_text().partition("its keys differ")[2], "the rebuild", 60)
-        await_isr(nodes[1], [1, 2, 3])
-        elect(nodes[3])
-        equal(keys(nodes[3]), {b"kept", b"filler"}, "the keys that the replica serves")
+        check_that_the_key_returns(nodes)
+
+
+@case(needs=(), seconds=120)
+def intact_replicas_are_not_rebuilt_from_an_unchecked_leader():
+    with cluster() as nodes:
+        start_leader_that_lacks_a_key(nodes)
+        for node in nodes[1], nodes[2]:
+            empty_checksums(node)
+            node.start()
+        check_that_the_key_returns(nodes)
+
+
+@case(needs=(), seconds=120)
+def an_empty_replica_does_not_confirm_an_unchecked_leader():
+    with cluster() as nodes:
+        start_leader_that_lacks_a_key(nodes)
+        shutil.rmtree(pathlib.Path(nodes[1].data, "t-0"))
+        nodes[1].start()
+        said = ottla(nodes[3], "cluster", "health", status=1)
+        check("t:0 was damaged, and is not served" in said, f"what health says: {said}")
+        equal(nodes[3].partitions("t")[0]["isrNodes"], [3], "the ISR")
+
+        nodes[2].start()
+        check_that_the_key_returns(nodes)
 
 
 @case(needs=(), seconds=120)

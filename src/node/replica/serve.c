@@ -130,6 +130,10 @@ static int16_t serve_partition(struct replica *p, const struct serve_request *q,
     if (offset > end || offset < a->log_start) return KERR_OFFSET_OUT_OF_RANGE;
     if (offset < log_local_start_offset(log)) return KERR_OFFSET_MOVED_TO_TIERED_STORAGE; /* start_over.c */
 
+    /* A copy of the whole log would confirm whatever it lacks. */
+    if (offset == a->log_start && replica_has_unchecked_keys(p) && offset < log_check_end(log))
+        return KERR_NOT_LEADER_OR_FOLLOWER;
+
     if (!q->heard || !leading_remembers(p, &q->from)) {
         leading_heard(p, &q->from);
         report_offsets(log, a); /* this fetch may have moved the high watermark */

@@ -55,6 +55,7 @@ static int16_t describe_replica(struct replica *p, struct digest_logs_response_r
         out->bytes = log_size(p->log);
         out->start_offset = log_local_start_offset(p->log);
         out->high_watermark = log_high_watermark(p->log);
+        out->is_unchecked = replica_has_unchecked_keys(p);
     }
     log_unlock(p->log);
 

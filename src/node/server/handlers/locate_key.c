@@ -42,6 +42,7 @@ static int16_t open_as_leader(struct replica *p) {
     log_lock(p->log);
     int16_t code = replica_check_leader(p, -1);
     if (!code) code = kerr_of_storage(replica_open(p, clock_wall_ms()));
+    if (!code && replica_has_unchecked_keys(p)) code = KERR_NOT_LEADER_OR_FOLLOWER;
     log_unlock(p->log);
     return code;
 }

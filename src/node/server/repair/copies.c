@@ -179,7 +179,8 @@ enum copy_answer copies_describe(struct copies *c, int32_t broker, const struct 
     const struct digest_logs_response_replica *answer = ask_digest(c, connection, &asked, FETCH_MS, NULL);
     if (!answer) return COPY_UNKNOWN;
 
-    *extent = (struct copy_extent){answer->start_offset, answer->high_watermark, answer->bytes};
+    *extent = (struct copy_extent){answer->start_offset, answer->high_watermark, answer->bytes,
+                                   answer->is_unchecked};
     return COPY_GIVEN;
 }
 

@@ -50,7 +50,7 @@ static void add_range(struct damage_report *report, const char *topic, size_t to
 
 static void add_damage_of_log(void *gathering, struct log *log) {
     struct gathering *g = gathering;
-    if (!log_needs_repair(log) || log_is_future(log)) return;
+    if (!(log_needs_repair(log) || log_needs_check(log)) || log_is_future(log)) return;
 
     size_t topic_len;
     const char *topic = log_topic(log, &topic_len);
@@ -63,7 +63,8 @@ static void add_damage_of_log(void *gathering, struct log *log) {
     int count;
     const struct damaged_range *damaged = log_damaged_ranges(log, &count);
     int64_t start = log_local_start_offset(log);
-    range.state = log_may_lack_records(log) ? DAMAGE_INCOMPLETE : DAMAGE_WAITING;
+    bool is_withheld_for_check = !log_needs_repair(log) && !log_config(log)->unclean_leader_election;
+    range.state = log_may_lack_records(log) || is_withheld_for_check ? DAMAGE_INCOMPLETE : DAMAGE_WAITING;
     for (int i = 0; i < count; i++) {
         if (damaged[i].from == damaged[i].to || damaged[i].to <= start) continue;
         range.from = damaged[i].from > start ? damaged[i].from : start;
@@ -72,7 +73,7 @@ static void add_damage_of_log(void *gathering, struct log *log) {
     }
     log_unlock(log);
 
-    /* It has not been recovered again yet, or it lacks files. */
+    /* It has not been recovered again yet, it lacks files, or its keys have not been compared. */
     if (range.state == DAMAGE_INCOMPLETE && !range.to) add_range(g->report, topic, topic_len, range);
 }
 

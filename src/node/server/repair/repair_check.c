@@ -43,9 +43,12 @@ static enum verdict compare_digests(const struct digest_request *request, const 
     return start > request->from ? NO_VERDICT : SAME;
 }
 
-static enum verdict compare_with(struct replica *p, int32_t broker, const struct repair_round *round) {
+/* *is_unchecked: the other replica waits for a comparison too. */
+static enum verdict compare_with(struct replica *p, int32_t broker, const struct repair_round *round,
+                                 bool *is_unchecked) {
     struct copy_extent other;
     enum copy_answer answer = copies_describe(round->copies, broker, p, &other);
+    *is_unchecked = answer == COPY_GIVEN && other.is_unchecked;
     if (answer != COPY_GIVEN) return answer == COPY_NONE ? NO_DIGESTS : NO_VERDICT;
 
     log_lock(p->log);
@@ -67,18 +70,46 @@ static enum verdict compare_with(struct replica *p, int32_t broker, const struct
     return compare_digests(&request, &own, &others);
 }
 
-/* A follower asks its leader, and a leader its in-sync followers. *asked: the last one. */
+/* Asks the in-sync followers. One that is unchecked itself may be the one that is wrong, so a difference
+ * from it proves nothing, and its agreement counts only if no other can judge. `agreeing`: an unchecked
+ * replica that is already known to agree, or -1. *asked: whose verdict it is. */
+static enum verdict ask_followers(struct replica *p, const struct partition *partition,
+                                  const struct repair_round *round, int32_t agreeing, int32_t *asked) {
+    enum verdict verdict = NO_VERDICT;
+    bool may_judge_later = false;
+
+    for (int32_t i = 0; i < partition->isr_n; i++) {
+        int32_t id = partition->isr[i];
+        if (id == round->node_id || id == partition->leader) continue;
+
+        bool is_unchecked;
+        enum verdict found = compare_with(p, id, round, &is_unchecked);
+        if (is_unchecked) {
+            if (found == SAME) agreeing = id;
+            continue;
+        }
+        *asked = id;
+        verdict = found;
+        if (verdict != NO_VERDICT && verdict != NO_DIGESTS) return verdict;
+        may_judge_later |= verdict == NO_VERDICT;
+    }
+
+    if (agreeing < 0 || may_judge_later) return verdict;
+    *asked = agreeing;
+    return SAME;
+}
+
+/* A follower takes its leader's word, unless the leader is unchecked. *asked: whose verdict it is. */
 static enum verdict find_verdict(struct replica *p, const struct partition *partition,
                                  const struct repair_round *round, int32_t *asked) {
-    enum verdict verdict = NO_VERDICT;
-    for (int32_t i = 0; i < partition->isr_n && (verdict == NO_VERDICT || verdict == NO_DIGESTS); i++) {
-        int32_t id = partition->isr[i];
-        if (id == round->node_id || (id != partition->leader && partition->leader != round->node_id))
-            continue;
-        *asked = id;
-        verdict = compare_with(p, id, round);
-    }
-    return verdict;
+    if (partition->leader == NO_LEADER) return NO_VERDICT;
+    if (partition->leader == round->node_id) return ask_followers(p, partition, round, -1, asked);
+
+    bool is_unchecked;
+    *asked = partition->leader;
+    enum verdict verdict = compare_with(p, partition->leader, round, &is_unchecked);
+    if (!is_unchecked) return verdict;
+    return ask_followers(p, partition, round, verdict == SAME ? partition->leader : -1, asked);
 }
 
 /* With the log's lock. The digests have taken time, and by now this replica may be the only one in sync. */
@@ -126,12 +157,13 @@ void repair_check(struct replica *p, const struct repair_round *round) {
 
     log_lock(p->log);
     if (partition->replicas_n == 1) log_end_check(p->log);
+    bool has_failed_before = p->repair_failed;
     if (!p->deleted && log_needs_check(p->log)) act_on(p, verdict, broker, partition->leader_epoch);
-    if (p->leads && partition->isr_n < 2 && replica_has_unchecked_keys(p))
+    if (p->leads && (partition->isr_n < 2 || has_failed_before) && replica_has_unchecked_keys(p))
         LOG_LIMITED(
             LOG_WARN, "replica",
             "%s cannot be read: after its repair, keys may be missing or deleted ones may be back, and "
-            "no other replica is in sync to compare it with. Start one. To read it unchecked, set "
+            "no in-sync replica has confirmed them. Start all replicas. To read it unchecked, set "
             "unclean.leader.election.enable=true for the topic",
             log_name(p->log));
     log_unlock(p->log);

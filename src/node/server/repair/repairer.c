@@ -84,9 +84,7 @@ static bool must_step_aside(const struct replica *p, const struct partition *now
     bool incomplete = log_is_incomplete(p->log) && now->replicas_n > 1;
     if (now->leader != self) return p->steps_aside && incomplete && now->leader == NO_LEADER;
     if (incomplete) return p->steps_aside || tried;
-    if (now->isr_n < 2) return false;
-    if (replica_has_unchecked_keys(p)) return p->steps_aside || tried;
-    if (!has_damaged_records(p->log)) return false;
+    if (now->isr_n < 2 || !(has_damaged_records(p->log) || replica_has_unchecked_keys(p))) return false;
 
     bool lately = p->stepped_aside_ms && clock_mono_ms() - p->stepped_aside_ms < STEP_ASIDE_MS;
     return p->steps_aside || (tried && !lately);

@@ -119,6 +119,8 @@ static int16_t read_locked(struct share_take *t, struct share_part *p, uint32_t 
 
     int err = replica_open(replica, loop_wall(t->request->net->loop));
     if (err) return kerr_of_storage(err);
+    if (replica_has_unchecked_keys(replica)) return KERR_NOT_LEADER_OR_FOLLOWER;
+
     bool committed = t->settings->read_committed;
     int64_t bound = committed ? log_last_stable_offset(log) : log_high_watermark(log);
     if (p->offset < log_start_offset(log)) return KERR_OFFSET_OUT_OF_RANGE;

@@ -365,9 +365,9 @@ void check_unchecked(struct evaluation *e) {
     for (const struct seen_damage *d = e->survey->damage; d < e->survey->damage + e->survey->damage_n; d++) {
         if (d->last >= d->first) continue;
 
-        const char *state = d->is_withheld
-                                ? "was damaged, and is not served until it has been recovered again"
-                                : "is being checked for damage, or repaired";
+        const char *state = d->is_withheld ? "was damaged, and is not served until it has been recovered "
+                                             "again, or compared with an in-sync replica"
+                                           : "is being checked for damage, or repaired";
         evaluation_fire_on_node(e, d->node,
                                 make_text(e, "the logs of %s %d may not be intact",
                                           d->on_controller ? "controller" : "broker", d->node),
