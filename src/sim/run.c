@@ -230,6 +230,9 @@ static void *conduct(void *arg) {
     if (actor)
         client_history_broken(&r->clusters->history,
                               "the script has steps for %s, which this run does not have", actor);
+    else if (script_steps_left(r->options->script))
+        fprintf(stderr, "warning: %d steps of the script were not played, because its `seconds` had passed\n",
+                script_steps_left(r->options->script));
     r->over = true;
     sim_stop(r->sim);
     return NULL;

@@ -120,6 +120,12 @@ const char *script_missing_actor(const struct script *script) {
     return NULL;
 }
 
+int script_steps_left(const struct script *script) {
+    int left = 0;
+    for (int i = 0; i < script->steps.n; i++) left += !script->steps.at[i].is_taken;
+    return left;
+}
+
 void script_free(struct script *script) { vec_free(&script->steps); }
 
 /* ---- recording ---- */
@@ -194,6 +200,7 @@ bool sim_actor_has_more(struct sim_actor *actor) {
 static const struct step_kind *play_step(struct sim_actor *actor, struct script_step *step) {
     if (!sim_actor_has_more(actor) || actor->script->steps.at[actor->next].at_ms > now_ms()) return NULL;
 
+    actor->script->steps.at[actor->next].is_taken = true;
     *step = actor->script->steps.at[actor->next++];
     for (size_t i = 0; i < actor->rows && step->node < actor->nodes; i++)
         if (row_at(actor, i)->weight && !strcmp(row_at(actor, i)->name, step->kind)) return row_at(actor, i);

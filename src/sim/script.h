@@ -34,6 +34,7 @@ struct script_step {
     int node;
     uint32_t seed;
     bool has_actor; /* one of that name has looked at the script */
+    bool is_taken;
 };
 
 struct script {
@@ -53,6 +54,8 @@ int script_parse(const char *text, size_t size, struct script *script, struct si
 void script_free(struct script *script);
 /* After a run that has kept its promises: an actor that the script names, and the run lacks; or NULL. */
 const char *script_missing_actor(const struct script *script);
+/* After a run: how many steps were not taken, because the time for faults had ended first. */
+int script_steps_left(const struct script *script);
 /* Records the line with the options. */
 void script_record_options(const struct script *script, const struct sim_run_options *options);
 

@@ -13,11 +13,15 @@ def git(*words: str) -> str:
     return subprocess.run(["git", *words], cwd=ROOT, capture_output=True, text=True, check=True).stdout
 
 
-def folder_for(build: str, commit: str) -> str:
-    """The same program at the same commit has the same folder, and so continues its search."""
-    with open(os.path.join(build, "ottla"), "rb") as program:
-        digest = hashlib.sha256(program.read()).hexdigest()
-    return os.path.join(build, "search", f"{commit}-{digest[:8]}")
+def folder_for(build: str) -> str:
+    """The same program with the same sweeps has the same folder, and so continues its search after a commit that changes neither."""
+    digest = hashlib.sha256()
+    sweeps = git("ls-files", "-z", "--cached", "--others", "--exclude-standard", "tests/sweeps", "tests/lib", "spec").split("\0")
+    for path in os.path.join(build, "ottla"), *(os.path.join(ROOT, name) for name in sorted(sweeps)):
+        if os.path.isfile(path):
+            with open(path, "rb") as file:
+                digest.update(file.read())
+    return os.path.join(build, "search", digest.hexdigest()[:12])
 
 
 def freeze(build: str, tree: str) -> None:

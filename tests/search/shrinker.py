@@ -114,6 +114,7 @@ class Shrinker:
         self.end = time.monotonic() + 60 * minutes
         if self.outcome.failed_at is not None and self.outcome.failed_at < self.best.seconds:
             self.best = dataclasses.replace(self.best, seconds=math.ceil(1.1 * self.outcome.failed_at))  # clocks differ
+            self.best = self.best.with_steps(tuple(step for step in self.best.steps if step[0] <= self.best.seconds))
 
         while self.tries <= TRIES_MOST and time.monotonic() < self.end:
             any(map(self.take_if_failing, shorter_ends(self.best)))

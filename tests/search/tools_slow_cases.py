@@ -49,6 +49,7 @@ def a_wrong_script_is_refused():
         ("options nodes=1 seconds=3\n1 trouble explode 1 1\n", 1, "cannot take here: explode at node 1"),
         ("options nodes=1 seconds=3\n1 trouble kill 2 1\n", 1, "cannot take here: kill at node 2"),
         ("options nodes=1 seconds=3\n1 truoble kill 1 1\n", 1, "steps for truoble, which this run does not have"),
+        ("options nodes=1 seconds=3\n900 trouble kill 1 1\n", 0, "1 steps of the script were not played"),
     ):
         path.write_text(text, encoding="ascii")
         said = run(["sh", "-c", '"$0" sim --script "$1" 2>&1', ottla_binary(), str(path)], status=status)
@@ -90,6 +91,9 @@ def the_search_keeps_a_failure_and_continues():
     (clone / "build/ottla").write_text(SIMULATOR.format(played=played), encoding="ascii")
     (clone / "build/ottla").chmod(0o755)
     run(["make", "-C", str(clone), "no-open-failures"])
+
+    said = run([sys.executable, str(clone / "tests/search/run"), "--seeds", "5", "--only", "links", "--minutes", "0"], status=1)
+    check("less than was asked for" in said, said)
 
     for seeds in 30, 60:
         report = run([sys.executable, str(clone / "tests/search/run"), "--seeds", str(seeds), "--sweep-minutes", "0"], status=1)

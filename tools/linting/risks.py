@@ -47,8 +47,9 @@ def unexplained_removals(tree: Tree) -> Iterator[str]:
     explaining = git("log", "--format=%H %B%x00", "--all-match", "--grep=^Cause: .", "--grep=^Test: .").split("\0")
     for commit in git("log", "--format=%x00%H", "--patch", "--", FAILURES).split("\0")[1:]:
         for command in re.findall(r"(?m)^-\w+  (.*?)  # ", commit):
-            is_kept = command in tree.text(FAILURES)
-            if not is_kept and not any(commit[:40] in message or command in message for message in explaining):
+            is_kept = f"  {command}  # " in tree.text(FAILURES)
+            quoted = re.compile(re.escape(command) + r"(?!\w| -)")
+            if not is_kept and not any(commit[:40] in message or quoted.search(message) for message in explaining):
                 yield command
 
 
