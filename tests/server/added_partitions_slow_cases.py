@@ -3,7 +3,7 @@
 import subprocess
 
 from lib import wire
-from lib.broker import ottla_binary
+from lib.broker import ottla_binary, reference
 from lib.case import case, check, equal, main, run, wait_for
 from lib.nodes import BOTH, Nodes, NodeWithClock
 from lib.why import Classic, Modern, commit, coordinated, fill
@@ -240,6 +240,26 @@ def running_consumers_of_librdkafka_miss_nothing():
             wait_for(lambda consumer=consumer, read=read: read.extend(consumer.consume(50, 0.05)) or len(read) >= 50, "50 records", 40)
             equal([(record.partition(), record.offset()) for record in read], [(1, offset) for offset in range(50)], "the records")
             consumer.close()
+
+
+@case(seconds=400, needs=("java",))
+def stopped_consumers_of_java_miss_nothing():
+    def consume(protocol, *options):
+        words = ("--bootstrap-server", node.bootstrap, "--topic", "t", "--group", protocol, "--command-property", f"group.protocol={protocol}",
+                 "--max-messages", "1", "--timeout-ms", "60000", *options)
+        return run(reference.tool("console-consumer", *words), seconds=200).split()
+
+    with Nodes(BOTH, **QUICK) as nodes:
+        node = nodes[1]
+        ottla(node, "topic", "create", "t", "-p", 1)
+        ottla(node, "produce", "t", stdin=b"old-record\n")
+        for protocol in ("classic", "consumer"):
+            check("old-record" in consume(protocol, "--from-beginning"), f"the first run with {protocol}")
+
+        grow(node, 2)
+        ottla(node, "produce", "t", "-p", 1, stdin=b"new-record\n")
+        for protocol in ("classic", "consumer"):
+            check("new-record" in consume(protocol), f"the second run with {protocol} has skipped the record")
 
 
 @case(needs=())
