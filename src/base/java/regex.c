@@ -22,7 +22,8 @@ struct regex {
 
 /* ---- compiling and matching ---- */
 
-int regex_compile(const char *pattern, size_t n, struct regex **out, char why[REGEX_WHY]) {
+/* must_end: the code itself demands the text's end, since a partial match has no option for that. */
+static int compile(const char *pattern, size_t n, bool must_end, struct regex **out, char why[REGEX_WHY]) {
     char unused[REGEX_WHY];
     if (!why) why = unused;
     *out = NULL;
@@ -39,8 +40,11 @@ int regex_compile(const char *pattern, size_t n, struct regex **out, char why[RE
         /* In PCRE2 10.42, these two optimizations lose some matches with lookaheads and atomic groups. */
         uint32_t options =
             PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C | PCRE2_NO_START_OPTIMIZE | PCRE2_NO_AUTO_POSSESS;
-        r->code = pcre2_compile((PCRE2_SPTR)strbuf_str(&r->java.pcre), r->java.pcre.len, options, &error, &at,
-                                NULL);
+        char *ended = must_end ? xasprintf("(?:%s)\\z", strbuf_str(&r->java.pcre)) : NULL;
+        const char *text = ended ?: strbuf_str(&r->java.pcre);
+        r->code = pcre2_compile((PCRE2_SPTR)text, ended ? strlen(ended) : r->java.pcre.len, options, &error,
+                                &at, NULL);
+        free(ended);
         if (!r->code) pcre2_get_error_message(error, (PCRE2_UCHAR *)why, REGEX_WHY);
     }
     strbuf_free(&r->java.pcre);
@@ -53,11 +57,15 @@ int regex_compile(const char *pattern, size_t n, struct regex **out, char why[RE
     return 0;
 }
 
+int regex_compile(const char *pattern, size_t n, struct regex **out, char why[REGEX_WHY]) {
+    return compile(pattern, n, false, out, why);
+}
+
 /* The match has reached a place where Java's answer is not known (base/java/java_pattern.h). */
 static int give_up(pcre2_callout_block *place, void *unused) { return PCRE2_ERROR_CALLOUT; }
 
-/* Searches from `at` on; whole: the pattern must match all of the rest. As regex_match. */
-static int find(const struct regex *r, const char *s, size_t n, size_t at, bool whole,
+/* Searches from `at` on, with these options of PCRE2. As regex_match; a partial match counts. */
+static int find(const struct regex *r, const char *s, size_t n, size_t at, uint32_t options,
                 pcre2_match_data *found) {
     pcre2_match_context *limits = pcre2_match_context_create(NULL);
     int got = PCRE2_ERROR_NOMEMORY;
@@ -66,7 +74,6 @@ static int find(const struct regex *r, const char *s, size_t n, size_t at, bool 
         pcre2_set_depth_limit(limits, MOST_DEPTH);
         pcre2_set_heap_limit(limits, MOST_KIB);
         pcre2_set_callout(limits, give_up, NULL);
-        uint32_t options = whole ? PCRE2_ANCHORED | PCRE2_ENDANCHORED : 0;
         /* The first search has checked the whole text. Another check would also keep nested lookbehinds from
          * seeing all that precedes `at`. */
         if (at) options |= PCRE2_NO_UTF_CHECK;
@@ -74,18 +81,29 @@ static int find(const struct regex *r, const char *s, size_t n, size_t at, bool 
     }
     pcre2_match_context_free(limits);
 
-    if (got >= 0) return 0;
+    if (got >= 0 || got == PCRE2_ERROR_PARTIAL) return 0;
     return got == PCRE2_ERROR_NOMATCH ? OE_NOTFOUND : OE_LIMIT;
 }
 
 int regex_match(const struct regex *r, const char *s, size_t n) {
     pcre2_match_data *found = pcre2_match_data_create(1, NULL);
-    int err = find(r, s, n, 0, true, found);
+    int err = find(r, s, n, 0, PCRE2_ANCHORED | PCRE2_ENDANCHORED, found);
     pcre2_match_data_free(found);
     return err;
 }
 
 bool regex_matches(const struct regex *r, const char *s, size_t n) { return !regex_match(r, s, n); }
+
+bool regex_may_begin_with(const char *pattern, const char *prefix) {
+    struct regex *r;
+    if (!*prefix || compile(pattern, strlen(pattern), true, &r, NULL)) return true;
+
+    pcre2_match_data *found = pcre2_match_data_create(1, NULL);
+    int err = find(r, prefix, strlen(prefix), 0, PCRE2_ANCHORED | PCRE2_PARTIAL_HARD, found);
+    pcre2_match_data_free(found);
+    regex_free(r);
+    return err != OE_NOTFOUND;
+}
 
 int regex_groups(const struct regex *r) { return r->java.groups_n; }
 
@@ -151,7 +169,7 @@ int regex_replace(const struct regex *r, const char *s, size_t n, const char *wi
     size_t at = 0, copied = 0;
     int err = 0;
 
-    while (at <= n && !(err = find(r, s, n, at, false, found))) {
+    while (at <= n && !(err = find(r, s, n, at, 0, found))) {
         const PCRE2_SIZE *ends = pcre2_get_ovector_pointer(found);
         strbuf_add(out, s + copied, ends[0] - copied);
         add_replacement(r, with, s, ends, out);

@@ -25,6 +25,8 @@ void regex_free(struct regex *r); /* NULL: nothing */
 int regex_match(const struct regex *r, const char *s, size_t n);
 /* For callers to whom "not known" is as good as "no". */
 bool regex_matches(const struct regex *r, const char *s, size_t n);
+/* False only if no text that begins with the prefix matches. It compiles the pattern for each call. */
+bool regex_may_begin_with(const char *pattern, const char *prefix);
 
 /* ---- groups and replacements ---- */
 
