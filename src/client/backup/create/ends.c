@@ -14,17 +14,13 @@
  * A cluster that has never had a transaction needs one round. */
 #include "client/backup/create/ends.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
-#include "api/describe_transactions.h"
 #include "api/list_transactions.h"
-#include "base/err.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "client/admin/read_only.h"
 #include "client/admin/send.h"
 #include "client/backup/create/replay.h"
+#include "client/backup/create/unseen.h"
 #include "client/backup/restore/torn.h"
 #include "kafka/link/txn_cut.h"
 #include "kafka/record/batch.h"
@@ -54,7 +50,7 @@ struct survey {
     int64_t round_ms[ROUNDS];
     int rounds_n;
     bool is_stuck;      /* a commit has not finished its markers */
-    bool has_left_open; /* a wait for markers has ended while transactions were open */
+    bool *is_left_open; /* for each log: a wait for markers has ended while it had an open transaction */
 
     /* under the backup's lock */
     struct txn_parts parts;
@@ -158,11 +154,15 @@ static void ask_coordinators(struct admin *admin, struct producer_ids *waiting, 
     vec_free(&now);
 }
 
-static int check_stable(struct survey *survey, const int64_t *written, bool *is_stable) {
+/* is_open: one for each log. */
+static int check_stable(struct survey *survey, const int64_t *written, bool *is_open, bool *is_stable) {
     int64_t *stable;
     int status = ask_ends(survey->backup, &survey->logs, true, &stable);
     *is_stable = true;
-    for (int i = 0; i < survey->logs.n; i++) *is_stable &= stable[i] >= written[i];
+    for (int i = 0; i < survey->logs.n; i++) {
+        is_open[i] = stable[i] < written[i];
+        *is_stable &= !is_open[i];
+    }
     free(stable);
     return status;
 }
@@ -175,11 +175,12 @@ static int await_markers(struct survey *survey) {
     int64_t *written, began_ms = clock_mono_ms();
     int most_ms = admin->timeout_ms < COMMITTING_MS ? admin->timeout_ms : COMMITTING_MS;
     bool is_done = false, is_reported = false;
+    bool *is_open = xcalloc((size_t)survey->logs.n + 1, sizeof *is_open);
 
     clock_sleep_ms(FIRST_PAUSE_MS);
     int status = ask_ends(survey->backup, &survey->logs, false, &written);
     for (int pause = 1; !status; pause = pause < LONGEST_PAUSE_MS / 2 ? 2 * pause : LONGEST_PAUSE_MS) {
-        status = check_stable(survey, written, &is_done);
+        status = check_stable(survey, written, is_open, &is_done);
         if (status || is_done) break;
 
         arena_reset(&admin->arena);
@@ -199,40 +200,11 @@ static int await_markers(struct survey *survey) {
         clock_sleep_ms(pause);
     }
 
-    survey->has_left_open |= !is_done;
+    for (int i = 0; i < survey->logs.n; i++) survey->is_left_open[i] |= is_open[i];
+    free(is_open);
     free(written);
     vec_free(&waiting);
     return status;
-}
-
-/* A list of transactions silently lacks those that the user may not describe. Any broker refuses such an id
- * before it looks for its coordinator. */
-static void warn_of_unseen_transactions(struct backup *backup) {
-    struct admin *admin = &backup->main.admin;
-    char name[32];
-    snprintf(name, sizeof name, "%016" PRIx64, clock_entropy());
-    struct describe_transactions_request request = {(struct kstr[]){kstr_of(name)}, 1};
-    struct describe_transactions_response response;
-
-    client_set_probing(admin->client, true);
-    int err = client_do(admin->client, &(struct client_call){.key = API_DESCRIBE_TRANSACTIONS,
-                                                             .request = &request,
-                                                             .response = &response,
-                                                             .arena = &admin->arena});
-    client_set_probing(admin->client, false);
-
-    const char *why = NULL;
-    if (err == OE_UNSUPPORTED)
-        why = "Apache Kafka before 3.0 does not report that";
-    else if (!err && response.transaction_states_n == 1 &&
-             response.transaction_states->error_code == KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
-        why = "Allow this user to describe the transactional id '*'";
-
-    if (why)
-        backup_warn(backup,
-                    "cannot check whether the open transactions were being committed, so a restore of this "
-                    "point may lack a part of one. %s",
-                    why);
 }
 
 /* ---- rounds ---- */
@@ -413,7 +385,7 @@ static int cut_between_transactions(struct survey *survey, struct point *point) 
     set_ends(survey, point, round);
     replay_apply(&survey->replay, &survey->parts, survey->rounds[round], point);
 
-    if (survey->has_left_open) warn_of_unseen_transactions(backup);
+    unseen_warn(backup, &survey->logs, survey->is_left_open, &survey->parts);
     bool lacks_commits =
         survey->lacks_commits || (survey->ends->wants_commits && !survey->ends->commit_logs.n);
     if (lacks_commits && survey->parts.n && point->groups.n)
@@ -439,6 +411,7 @@ int ends_note(struct backup *backup, struct ends *ends, struct point *point, str
     struct metadata_response_metadata_response_topic *topic = NULL;
     vec_each (leader, leaders) vec_push(&survey.logs, *leader);
     vec_each (leader, &ends->commit_logs) vec_push(&survey.logs, *leader);
+    survey.is_left_open = xcalloc((size_t)survey.logs.n + 1, sizeof *survey.is_left_open);
     replay_init(&survey.replay);
 
     int status = read_round(&survey);
@@ -451,6 +424,7 @@ int ends_note(struct backup *backup, struct ends *ends, struct point *point, str
 
     for (int i = 0; i < leaders->n; i++) leaders->at[i] = survey.logs.at[i];
     for (int i = 0; i < survey.rounds_n; i++) free(survey.rounds[i]);
+    free(survey.is_left_open);
     replay_free(&survey.replay);
     vec_free(&survey.parts);
     vec_free(&survey.logs);
