@@ -36,7 +36,18 @@ def a_backup_names_the_topics_that_an_acl_hides():
         wait_for(lambda: source.topics() == ["orders", "theirs"], "the ACLs")
         for topics, hidden in {".*": ["hr.*", "payroll"], "ord.*|theirs": [], "orders|.*eu": ["hr.*"], "(?!hr).*": ["payroll"]}.items():
             equal(hidden_from(backup, source, "--topics", topics), hidden, f"with --topics {topics}")
+        for topics in "(orders|theirs)", "^orders$", "[o]rders", "(?i)ORDERS", "orders|h":
+            equal(hidden_from(backup, source, "--topics", topics), [], f"with --topics {topics}")
+        for topics in "(orders|hr.eu)", "^orders$|[h]r.+", "orders|h|hr.eu", "(?!hr.us)(o|h).*":
+            equal(hidden_from(backup, source, "--topics", topics), ["hr.*"], f"with --topics {topics}")
         equal(hidden_from(backup, source), ["hr.*", "payroll"], "with Denies")
+
+        # With so many suspects, it asks for all in one request, as it does at Apache Kafka.
+        source.ask("CreateAcls", 2, creations=[
+            {"resourceType": 2, "resourceName": f"x{i}", "resourcePatternType": 3, "principal": "User:bob", "host": "*", "operation": 2,
+             "permissionType": 2} for i in range(70)])  # fmt: skip
+        wait_for(lambda: "x69" in str(source.ottla("acl", "list")), "the ACLs")
+        equal(hidden_from(backup, source), ["hr.*", "payroll"], "with many Denies of another user")
 
         add_acls(source, "ANONYMOUS describe cluster --deny")
         few = (*(f"--without={part}" for part in ("groups", "acls", "quotas", "services")), "--topics")
@@ -53,10 +64,15 @@ def a_backup_names_the_rights_that_its_transactions_need():
         backup.create(source)
         equal(backup.warnings, "", "the warnings of a user with all rights")
 
-        add_acls(source, "alice describe transactional-id *")
+        add_acls(source, "alice all transactional-id writer")
         wait_for(lambda: not source.ask("ListTransactions", 0)["transactionStates"], "the ACL")
         backup.create(source)
         backup.said("a restore of this point may lack a part of one. Allow this user to describe the transactional id '*'")
+
+        add_acls(source, "alice describe transactional-id *", "ANONYMOUS describe transactional-id writer")
+        wait_for(lambda: source.ask("ListTransactions", 0)["transactionStates"], "the ACLs")
+        backup.create(source)
+        equal(backup.warnings, "", "the warnings of a user who is granted the id by name")
 
 
 @case(seconds=180, needs=())
@@ -68,17 +84,19 @@ def a_link_names_what_its_user_cannot_see():
         said = link_as_alice(source, target, "--dry-run")
         check("may not read '__consumer_offsets'" in said and "cannot check whether an ACL hides" in said, said)
 
-        grant(source, "alice read,describe-configs topic *", "alice describe cluster", "alice describe topic payroll --deny")
+        grant(source, "alice read,describe-configs topic *", "alice describe cluster", "alice describe topic payroll --deny",
+              "bob all topic hr-* --deny")  # fmt: skip
         wait_for(lambda: not on_topic(source, "alice", "payroll") and on_topic(source, "alice", "other"), "the ACLs")
         check("hides" not in (said := link_as_alice(source, target, "--topics", "o.*")) and "__consumer_offsets" not in said, said)
         check("hides 'payroll'" in (said := " ".join(as_json(target, "link", "alter", "dr", "--topics", "[a-z].*")["warnings"])), said)
         check("hides 'payroll'" in (said := command(target, "link", "promote", "dr", "--dry-run").stderr), said)
 
-        # The driver notices a later Deny, so a failover can name it without the source.
+        # The driver notices a later Deny, also on a name that it has checked. So a failover can name it without the source.
         comes_to_have(target, "orders", "a")
         wait_for(lambda: "payroll" in states(target), "the driver's first check", 60)
         grant(source, "alice all topic hr-* --deny")
         wait_for(lambda: states(target) == {"orders": "following", "payroll": "left alone", "hr-*": "left alone"}, "the driver", 120, 0.5)
+        check("hr-" not in (said := command(source, "why", "client", "ottla-link", status=None).stdout), said)
         source.kill()
         check("'hr-*' has no mirror" in (said := command(target, "link", "failover", "dr").stderr), said)
 

@@ -3,10 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/describe_causes.h"
 #include "api/metadata.h"
+#include "base/hashmap.h"
+#include "base/java/regex.h"
 #include "client/admin/access/acls.h"
 #include "client/admin/send.h"
-#include "client/text/alternatives.h"
 #include "kafka/security/own_names.h"
 #include "kafka/wire/kerr.h"
 
@@ -14,6 +16,8 @@
 
 /* A name without an ACL of its own. A user who is refused it sees only what it has been granted. */
 #define UNNAMED_TOPIC "ottla-probe-for-a-topic-without-acls"
+
+enum { RIGHTS_ASKED_MAX = 64 }; /* each takes a round trip */
 
 /* ---- expressions ---- */
 
@@ -26,34 +30,33 @@ bool hidden_pattern_is_list(const char *pattern) {
     return true;
 }
 
-/* Judges by the plain characters that the alternative begins with. */
-static bool alternative_may_begin_with(const char *alternative, const char *prefix) {
-    size_t len = strspn(alternative, PLAIN_CHARACTERS), prefix_len = strlen(prefix);
-    if (!alternative[len] && len < prefix_len) return false;
-
-    if (len && alternative[len] && strchr("*?{", alternative[len])) len--; /* that character is optional */
-    return !strncmp(alternative, prefix, len < prefix_len ? len : prefix_len);
-}
-
 static bool may_select_under(const struct hidden_selection *selection, const char *prefix) {
     const char *pattern = selection->pattern;
     if (selection->is_missing(selection->context, prefix)) return true;
-
-    /* A lookahead is the way to leave a prefix out, and then the prefix itself does not match. */
-    if (!pattern || !*pattern || strstr(pattern, "(?!")) return false;
-    if (strstr(pattern, "(?")) return true;
-
-    struct alternatives alternatives = alternatives_split(pattern);
-    bool may_select = !alternatives.n && alternative_may_begin_with(pattern, prefix);
-    vec_each (alternative, &alternatives) may_select |= alternative_may_begin_with(alternative->text, prefix);
-    alternatives_free(&alternatives);
-    return may_select;
+    return pattern && *pattern && regex_may_begin_with(pattern, prefix);
 }
 
 /* ---- ACLs ---- */
 
 static bool is_for_all_topics(const struct acl_rule *rule) {
     return rule->pattern == ACL_LITERAL && !strcmp(rule->resource, "*");
+}
+
+static uint64_t hash_text(const char *text, uint64_t seed) { return hash_bytes(text, strlen(text), seed); }
+
+/* Every rule counts: one for `*` or for a shorter prefix also decides whether a suspect is hidden. The sums
+ * make the order irrelevant. */
+static uint64_t digest_suspicion(const struct acl_rule *rules, int32_t n,
+                                 const struct hidden_topics *topics) {
+    uint64_t digest = 0;
+    for (const struct acl_rule *rule = rules; rule < rules + n; rule++) {
+        const int8_t codes[] = {rule->pattern, rule->operation, rule->permission};
+        uint64_t hash = hash_text(rule->resource, hash_bytes(codes, sizeof codes, 0));
+        digest += hash_text(rule->host, hash_text(rule->principal, hash));
+    }
+
+    for (int32_t i = 0; i < topics->n; i++) digest += hash_text(topics->at[i].name, topics->at[i].is_prefix);
+    return digest;
 }
 
 /* A Deny comes before an equal name of rule 2. */
@@ -100,6 +103,7 @@ int16_t hidden_topics_suspect(struct admin *admin, const struct hidden_selection
         if (is_wanted) topics->at[topics->n++] = topic;
     }
     sort_and_merge(topics);
+    topics->digest = digest_suspicion(rules, n, topics);
     return 0;
 }
 
@@ -117,8 +121,41 @@ static bool is_refused(const struct metadata_response *sorted, const char *name)
     return found && found->error_code == KERR_TOPIC_AUTHORIZATION_FAILED;
 }
 
+/* Returns false if the cluster does not report rights. */
+static bool ask_is_refused(struct admin *admin, const char *name, bool *is_refused) {
+    struct describe_causes_request request;
+    struct describe_causes_response response;
+    describe_causes_request_init(&request);
+    request.rights_on.resource_type = ACL_TOPIC;
+    request.rights_on.name = kstr_of(name);
+    if (admin_send(admin, API_DESCRIBE_CAUSES, &request, &response) || response.authorized_operations < 0)
+        return false;
+
+    *is_refused = !(response.authorized_operations & 1 << ACL_DESCRIBE);
+    return true;
+}
+
+/* ottla tells a user its rights without refusing anything, so the user does not look like a faulty client.
+ * Returns false, and changes nothing, if that way cannot be used. */
+static bool try_confirm_by_rights(struct admin *admin, struct hidden_topics *topics) {
+    bool sees_only_grants, is_hidden[RIGHTS_ASKED_MAX] = {0};
+    if (topics->n > RIGHTS_ASKED_MAX || !ask_is_refused(admin, UNNAMED_TOPIC, &sees_only_grants))
+        return false;
+
+    for (int32_t i = 0; i < topics->n; i++) {
+        bool matters = topics->at[i].is_denied || !sees_only_grants;
+        if (matters && !ask_is_refused(admin, topics->at[i].name, &is_hidden[i])) return false;
+    }
+
+    int32_t kept = 0;
+    for (int32_t i = 0; i < topics->n; i++)
+        if (is_hidden[i]) topics->at[kept++] = topics->at[i];
+    topics->n = kept;
+    return true;
+}
+
 int16_t hidden_topics_confirm(struct admin *admin, struct hidden_topics *topics) {
-    if (!topics->n) return 0;
+    if (!topics->n || try_confirm_by_rights(admin, topics)) return 0;
 
     struct metadata_request request = {
         .topics = arena_calloc(&admin->arena, (size_t)topics->n + 1, sizeof *request.topics)};

@@ -21,6 +21,7 @@ struct hidden_topic {
 struct hidden_topics {
     struct hidden_topic *at; /* in the order of their names */
     int32_t n;
+    uint64_t digest; /* while it stays the same, so do the suspects, the ACLs and the hidden topics */
 };
 
 /* Which topics a copy is meant to have. */
@@ -34,7 +35,8 @@ struct hidden_selection {
  * authorizer. */
 int16_t hidden_topics_suspect(struct admin *admin, const struct hidden_selection *selection,
                               struct hidden_topics *topics);
-/* Keeps those that are hidden from this user. Each is a refusal in the cluster's log. */
+/* Keeps those that are hidden from this user. Apache Kafka logs each as a refusal, and so does ottla if there
+ * are many suspects. */
 int16_t hidden_topics_confirm(struct admin *admin, struct hidden_topics *topics);
 
 /* Does the expression spell out all names that it matches? A missing one is noticed without ACLs. Pure. */

@@ -37,32 +37,25 @@ static int16_t list_suspects(struct work *w, struct admin *source, struct hidden
                                  topics);
 }
 
-static uint64_t digest_topics(const struct hidden_topics *topics) {
-    uint64_t digest = 0;
-    for (const struct hidden_topic *topic = topics->at; topic != topics->at + topics->n; topic++)
-        digest += hash_bytes(topic->name, strlen(topic->name), topic->is_prefix);
-    return digest;
-}
-
 void visibility_free(struct hidden_watch *watch) {
     vec_each (name, &watch->names) free(*name);
     vec_free(&watch->names);
 }
 
-/* The source refuses each hidden topic, so it is asked for them only when the suspects change. */
+/* The source may log a refusal for each hidden topic, so it is asked only when its ACLs or the suspects
+ * change. */
 static int16_t check_source(struct hidden_watch *watch, struct work *w) {
     struct link_cluster source;
     struct hidden_topics topics = {0};
     link_cluster_open(&source, w, true);
 
     int16_t code = list_suspects(w, &source.services.admin, &topics);
-    uint64_t suspects = digest_topics(&topics);
-    bool has_changed = !code && suspects != watch->suspects;
+    bool has_changed = !code && topics.digest != watch->digest;
     if (has_changed) code = hidden_topics_confirm(&source.services.admin, &topics);
 
     if (has_changed && !code) {
         visibility_free(watch);
-        watch->suspects = suspects;
+        watch->digest = topics.digest;
         for (int32_t i = 0; i < topics.n && i < NAMES_MAX; i++)
             vec_push(&watch->names,
                      xasprintf("%.249s%s", topics.at[i].name, topics.at[i].is_prefix ? "*" : ""));

@@ -9,7 +9,7 @@
 /* What a driver knows of hidden topics. All zeros at first. */
 struct hidden_watch {
     int64_t due_ms;    /* monotonic: the source's ACLs are read again then */
-    uint64_t suspects; /* a digest of the names that were last asked for */
+    uint64_t digest;   /* the digest of the suspects that were last asked for */
     VEC(char *) names; /* owned; a prefix ends with "*" */
 };
 
