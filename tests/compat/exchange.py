@@ -38,6 +38,7 @@ DROPPED = {
     "groupEpoch": "heartbeat-dependent",
     "history": "a tagged field that only ottla has, in Fetch",
     "logPosition": "the same in ReadShareGroupState",
+    "begunAt": "the same in DescribeShareGroupOffsets",
 }
 # Identifiers that a broker chooses: replaced by what they stand for.
 IDENTIFIERS = {

@@ -6,12 +6,13 @@ import re
 import struct
 
 from backup_services_slow_cases import as_user
+from lib.broker import Broker
 from lib.case import case, case_folder, check, equal, main, wait_for
 from lib.connect import TIMEOUT, ConnectWeb
-from lib.queues import DLQ
+from lib.queues import DLQ, Queue, Worker
 from lib.scheduler import HOUR, INPUT, LETTERS, SCHEDULER, STATE, TARGET, Application, now_ms, wait_figures
 from link_acls import grant, secured
-from link_cli import call, comes_to_have, command, create
+from link_cli import call, comes_to_have, command, create, new_target, running
 from sites import sites
 from transacting import gated_source, rewrite_answers, slow_down
 
@@ -403,11 +404,32 @@ def dead_letters_arrive_with_a_warning_and_are_not_diverted():
 
 
 @case(seconds=300, needs=())
+def a_group_that_has_acknowledged_nothing_keeps_its_waiting_jobs():
+    with running(Broker("ottla"), new_target(), new_target()) as (source, restored, standby):
+        store, queue = os.path.join(case_folder(), "store"), Queue(source.bootstrap, {"share.auto.offset.reset": "latest"})
+        queue.reset(-1)
+        queue.produce("jobs", [b"too early"])
+        with Worker(queue) as worker:
+            first = wait_for(lambda: queue.produce("jobs", [b"job"]) and worker.poll(), "the group to begin", 60)[0][0]
+            equal(queue.lag(), -1, "the lag without a start offset")
+
+            command(source, "backup", "create", "--to", store)
+            command(restored, "backup", "restore", "--from", store)
+            command(standby, "link", "create", "dr", "--from", source.bootstrap)
+            command(standby, "link", "promote", "dr")
+
+        for target in restored, standby:
+            group = call(target, "DescribeShareGroupOffsets", 0, groups=[{"groupId": "workers", "topics": None}])["groups"][0]
+            equal([p["startOffset"] for topic in group["topics"] for p in topic["partitions"]], [first], "where the copy starts")
+
+
+@case(seconds=300, needs=())
 def copying_records_into_letters_takes_the_right_to_read_them():
     with secured() as (broker, _):
         def change(setting, status=0):
             said = as_user(broker, "alice", "config", "set", "group", "workers", DLQ + setting, status=status).stderr
             check(not status or "Read on all topics" in said, said)
+            equal("will see failed records" in said, "enable" in setting and "true" in setting.lower(), f"the warning for {setting}")
 
         grant(broker, "alice all group workers", "alice all topic dlq.*", "bob read topic __ottla_*")
         change("copy.record.enable= TRUE", status=1)

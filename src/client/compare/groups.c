@@ -84,7 +84,7 @@ static int read_share_starts(struct compare_worker *worker, int side, const char
 
             add_position(worker, side, label,
                          &(struct group_partition){group->topics[i].topic_name, found->partition_index,
-                                                   .committed = found->start_offset});
+                                                   .committed = share_position(found)});
         }
     }
     return 0;

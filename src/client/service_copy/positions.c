@@ -189,7 +189,7 @@ int positions_read(struct service_cluster *cluster, struct service_list *service
 static int read_share_group(struct service_cluster *cluster, struct service_list *services,
                             const char *name) {
     struct group_view group = {.name = kstr_of(name)};
-    if (share_ask_starts(&cluster->admin, &group)) {
+    if (share_ask_positions(&cluster->admin, &group)) {
         if (!cluster->is_group_refused) return ADMIN_FAILED;
 
         services_add_missing(

@@ -127,7 +127,8 @@ def read_commits(site, group, is_stable=False):
 
 def read_share_positions(site, group):
     topics = site.insist("DescribeShareGroupOffsets", 0, groups=[{"groupId": group, "topics": None}])["groups"][0]["topics"]
-    return {(topic["topicName"], one["partitionIndex"]): (one["startOffset"], "") for topic in topics for one in topic["partitions"]}
+    return {(topic["topicName"], one["partitionIndex"]): (max(one["startOffset"], one.get("begunAt", -1)), "")
+            for topic in topics for one in topic["partitions"]}
 
 
 def read_positions(site, topics):

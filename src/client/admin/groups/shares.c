@@ -20,7 +20,11 @@ int share_ask_offsets(struct admin *a, const char *group, struct describe_share_
     return admin_send_coordinator(a, group, API_DESCRIBE_SHARE_GROUP_OFFSETS, &q, r);
 }
 
-int share_ask_starts(struct admin *a, struct group_view *g) {
+int64_t share_position(const SHARE_DESCRIBED_PARTITION *partition) {
+    return partition->start_offset < 0 ? partition->begun_at : partition->start_offset;
+}
+
+static int ask_starts(struct admin *a, struct group_view *g, bool wants_beginnings) {
     struct describe_share_group_offsets_response r;
     int status = admin_done(a, share_ask_offsets(a, g->name.s, &r));
     if (status) return status;
@@ -38,12 +42,17 @@ int share_ask_starts(struct admin *a, struct group_view *g) {
                 g->start_error = topic->partitions[i].error_code;
                 continue;
             }
-            p->committed = topic->partitions[i].start_offset;
+            p->committed =
+                wants_beginnings ? share_position(&topic->partitions[i]) : topic->partitions[i].start_offset;
             p->unacknowledged = topic->partitions[i].lag;
         }
     }
     return 0;
 }
+
+int share_ask_starts(struct admin *a, struct group_view *g) { return ask_starts(a, g, false); }
+
+int share_ask_positions(struct admin *a, struct group_view *g) { return ask_starts(a, g, true); }
 
 static int fill_alter(struct admin *a, const struct group_view *g, const int64_t *to,
                       struct alter_share_group_offsets_request *q) {

@@ -519,11 +519,17 @@ static bool read_state(struct share_state *s, const struct share_state_request *
     return write_change(s, e, &same, in->leader_epoch, now);
 }
 
-static void summarize(const struct entry *e, struct share_state_response *out) {
+static bool summarize(const struct entry *e, struct arena *arena, struct share_state_response *out) {
     out->start_offset = e ? e->known.start_offset : START_UNKNOWN;
     out->delivery_complete = e ? e->known.delivery_complete : COMPLETE_UNKNOWN;
     out->leader_epoch = e ? e->known.leader_epoch : 0;
     out->state_epoch = e ? e->known.state_epoch : 0;
+    if (!e || !e->position_text || e->known.start_offset != START_UNKNOWN || e->known.batches.n) return true;
+
+    /* The group has acknowledged nothing, so the position says where it has begun. */
+    struct kstr position = e->known.log_position;
+    out->log_position = kstr_of(arena_strndup(arena, position.s, (size_t)position.len));
+    return out->log_position.s;
 }
 
 static bool act(struct share_state *s, enum share_state_api api, const struct share_state_request *in,
@@ -534,7 +540,7 @@ static bool act(struct share_state *s, enum share_state_api api, const struct sh
     case SHARE_STATE_READ: return read_state(s, in, e, arena, out, now);
     case SHARE_STATE_WRITE: return write_change(s, e, in, e->known.leader_epoch, now);
     case SHARE_STATE_DELETE: return !e || write_tombstone(s, e);
-    case SHARE_STATE_SUMMARY: summarize(e, out); return true;
+    case SHARE_STATE_SUMMARY: return summarize(e, arena, out);
     }
     return false;
 }

@@ -6,6 +6,7 @@
 
 #include "api/describe_share_group_offsets.h"
 #include "base/hashmap.h"
+#include "kafka/record/reader_position.h"
 #include "node/cluster/image/image.h"
 #include "node/coordinator/group/share/share_answer.h"
 #include "node/server/coordination/partition_ends.h"
@@ -54,6 +55,17 @@ static void on_ends(struct request *r) {
     request_finish(r, d->out);
 }
 
+/* A group that begins at the log's end has no start offset until it acknowledges a record, but it keeps its
+ * place (share_fetch/share_history.h). A copy of the group needs that place. */
+static int64_t find_beginning(struct request *r, struct kstr group, const struct share_state_response *s) {
+    struct reader_position begun;
+    if (s->start_offset != UNKNOWN || !reader_position_parse(&begun, s->log_position)) return UNKNOWN;
+
+    struct share_settings settings;
+    share_settings_get(r->node, request_image(r), group, &settings);
+    return settings.start == SHARE_START_LATEST ? begun.offset : UNKNOWN;
+}
+
 /* What the share coordinator says. The lag needs the partition's end, too. */
 static void read_share_state(struct request *r, struct describing *d, const struct share_state_request *asked,
                              const struct share_state_response *s, PARTITION *o) {
@@ -70,6 +82,7 @@ static void read_share_state(struct request *r, struct describing *d, const stru
 
     o->start_offset = s->start_offset;
     o->leader_epoch = s->leader_epoch;
+    o->begun_at = find_beginning(r, asked->group, s);
     if (s->start_offset == UNKNOWN || s->delivery_complete == UNKNOWN) return;
     d->ended[d->ends_n] = o;
     d->delivered[d->ends_n] = s->delivery_complete;
