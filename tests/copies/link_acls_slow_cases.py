@@ -162,7 +162,8 @@ def what_has_no_rule_is_open_only_if_it_is_on_both_sides():
 
             source.kill()
             described(target)
-            warnings = " ".join(one for one in as_json(target, "link", "failover", "dr")["warnings"] if "reuse the offsets" not in one)
+            warnings = as_json(target, "link", "failover", "dr")["warnings"]
+            warnings = " ".join(one for one in warnings if "reuse the offsets" not in one and "still runs" not in one)
             check(says in warnings and bool(says) == bool(warnings), f"{at_source} to {at_target}: {warnings!r}")
             equal(on_topic(target, "bob", "unnamed"), wanted, "after a failover")
 

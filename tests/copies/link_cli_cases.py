@@ -133,7 +133,10 @@ def a_failover_says_what_it_loses():
         preview = as_json(target, "link", "failover", "dr", "--dry-run")
         equal((preview["done"], [(t["name"], t["lost"]) for t in preview["topics"]]), (False, [("t", 3)]), "the preview")
         said = command(target, "link", "failover", "dr", "--dry-run").stdout
-        check("t: lacks 3 records" in said and "If the source still runs, stop its producers" in said, said)
+        check("t: lacks 3 records" in said, said)
+        two_sources = "If the source still runs, stop its producers: it accepts writes too"
+        check(f"{two_sources}, which `ottla link reverse` deletes." in preview["warnings"], preview)
+        check(f"{two_sources}." in (said := command(target, "link", "delete", "dr", status=1).stderr), said)
 
         source.kill()
         command(target, "link", "promote", "dr", "--timeout-ms", 300, status=1)

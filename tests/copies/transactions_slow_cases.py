@@ -680,7 +680,8 @@ def a_failover_of_a_complete_copy_lists_nothing():
         await_rounds(target)
 
         outcome = as_json(target, "link", "failover", "dr")
-        equal((outcome.get("torn_transactions"), outcome["warnings"]), (None, []), "the list and the warnings")
+        warnings = [one for one in outcome["warnings"] if "still runs" not in one]
+        equal((outcome.get("torn_transactions"), warnings), (None, []), "the list and the warnings")
         for producer in producers:
             equal(check_whole_with_offsets(target, producer.name), 1, "the transactions")
 

@@ -24,11 +24,6 @@
 #include "kafka/wire/kerr.h"
 #include "cli/names.h"
 
-/* A failover does not contact the source, so it cannot know whether this applies. */
-#define TWO_SOURCES                                                                                          \
-    "If the source still runs, stop its producers: it accepts writes too, which `ottla link reverse` "       \
-    "deletes."
-
 struct change {
     struct cli *cli;
     struct admin admin;
@@ -267,7 +262,6 @@ static void print_outcome(struct change *x) {
         link_print_skipped_acl(&x->admin, i, x->answer.skipped_acls_count, acl->rule, acl->is_narrowed,
                                acl->reason);
     }
-    if (gives_up_source(x) && x->answer.topics_n > 0) puts(TWO_SOURCES);
     fflush(stdout);
     print_warnings(x);
     warn_of_unmatched_topics(x);

@@ -11,6 +11,7 @@
  * Up to then it only does what the driver does, too. So a promotion that fails has changed nothing. */
 #include "base/io/clock.h"
 #include "client/admin/groups/coordinators.h"
+#include "kafka/link/verbs.h"
 #include "node/server/links/carrier.h"
 #include "node/server/links/missing.h"
 #include "node/server/links/visibility.h"
@@ -118,6 +119,14 @@ static void ask_source_for_losses(struct verb *v) {
     w->deadline_ms = deadline_ms;
 }
 
+/* These verbs do not need the source, so they cannot know whether it runs. A deleted link cannot be
+ * reversed. */
+static void warn_of_two_sources(struct verb *v) {
+    if (!v->effects.n) return;
+    verb_warn(v, "If the source still runs, stop its producers: it accepts writes too%s.",
+              v->in->verb == LINK_VERB_FAILOVER ? ", which `ottla link reverse` deletes" : "");
+}
+
 void ending_preview(struct verb *v) {
     struct work *w = &v->work;
     progress_gather(w, false);
@@ -136,6 +145,7 @@ void ending_preview(struct verb *v) {
     }
 
     if (v->in->validate_only && w->link.state != LINK_ENDED) ask_source_for_losses(v);
+    warn_of_two_sources(v);
 }
 
 /* The driver does this when a rewind is over. Nothing may keep a failover from happening. */
