@@ -591,6 +591,12 @@ def a_server_without_conditional_writes_is_named():
             backup = backs_up(environment(bucket))
             equal("does not support If-None-Match" in backup.warnings, conditions != "obeyed", f"the warning if it is {conditions}")
 
+    with source_cluster() as source, Bucket(conditions="ignored") as bucket:
+        backup = Backup(URL, environment(bucket))
+        backup.create(source)
+        backup.create(source)
+        backup.said("does not support If-None-Match")
+
     with Bucket(conditions="ignored") as bucket, tiered_log(environment(bucket)) as (broker, _):
         wait_for_log(broker, "does not support If-None-Match")
 
@@ -622,6 +628,13 @@ def lifecycle_rules_that_take_current_objects_are_named():
                 mock.rules = harmless + rules
                 backup.create(source)
                 equal(warning in backup.warnings, bool(rules), f"the warning with {rules}")
+
+            # These may or may not match ottla's names.
+            by_suffix = {"action": delete, "condition": {"age": 1, "matchesSuffix": [".tmp"]}}
+            some = s3_rule(expires, prefix="backup/access-logs/") if mock is bucket else by_suffix
+            for mock.rules, is_certain in ([some], False), ([harmful[0], some], True):
+                backup.create(source)
+                equal((warning in backup.warnings, "will be lost" in backup.warnings), (True, is_certain), f"with {mock.rules}")
 
     with Bucket(policy=lambda call: call.action == "lifecycle") as bucket:
         equal(backs_up(environment(bucket)).warnings, "", "the warnings of a user who may not read the rules")

@@ -4,6 +4,7 @@
 
 #include <stdatomic.h>
 
+#include "base/io/objects/lifecycle.h"
 #include "base/io/objects/store.h"
 #include "base/vec.h"
 
@@ -53,7 +54,7 @@ struct object_store_ops {
     int (*size)(struct object_store *store, const char *name, int64_t *size, struct strbuf *error);
     int (*list)(struct object_store *store, struct object_page *page, struct strbuf *error);
     void (*close)(struct object_store *store);
-    bool (*has_harmful_rule)(struct object_store *store); /* lifecycle.h; NULL: it cannot know */
+    enum lifecycle_harm (*ask_harm)(struct object_store *store); /* NULL: it cannot know */
 };
 
 /* Overwrites *error with the line, and returns err. */

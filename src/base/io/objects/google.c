@@ -188,7 +188,7 @@ static int google_judge_missing(struct bucket *bucket, const char *name, const s
 
 const struct cloud_api google_api = {
     {google_prepare, bucket_check_free, google_put, cloud_delete, cloud_clean, bucket_get, bucket_get_all,
-     bucket_size, google_list, cloud_close, google_has_harmful_rule},
+     bucket_size, google_list, cloud_close, google_ask_harm},
     {google_url_of, cloud_attempt, google_judge_missing},
     google_fetch_token,
     google_send,

@@ -147,8 +147,8 @@ static void s3_close(struct object_store *store) {
 }
 
 static const struct object_store_ops s3_ops = {
-    s3_prepare,  s3_check_free, s3_put,   s3_delete,           s3_clean, bucket_get, bucket_get_all,
-    bucket_size, s3_list,       s3_close, s3_has_harmful_rule,
+    s3_prepare,     s3_check_free, s3_put,  s3_delete, s3_clean,    bucket_get,
+    bucket_get_all, bucket_size,   s3_list, s3_close,  s3_ask_harm,
 };
 
 static const struct bucket_ops s3_bucket_ops = {s3_url_of, s3_attempt, s3_judge_missing};

@@ -193,7 +193,12 @@ const char *object_store_put_warning(struct object_store *store) {
 }
 
 const char *object_store_lifecycle_warning(struct object_store *store) {
-    if (!store->ops->has_harmful_rule || !store->ops->has_harmful_rule(store)) return NULL;
+    enum lifecycle_harm harm = store->ops->ask_harm ? store->ops->ask_harm(store) : HARMS_NONE;
+    if (harm == HARMS_NONE) return NULL;
+    if (harm == HARMS_SOME_NAMES)
+        return "a lifecycle rule of the bucket deletes or archives current objects with certain names under "
+               "this "
+               "prefix: check that it matches none of ottla's, or give ottla a prefix that no rule covers";
     return "a lifecycle rule of the bucket deletes or archives current objects under this prefix, so records "
            "will be lost or unreadable: let it expire only noncurrent versions, or limit it to other "
            "prefixes";

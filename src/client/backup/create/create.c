@@ -363,9 +363,8 @@ static void note_in_cluster(struct backup *backup, const struct backup_created *
 
 /* ---- the run ---- */
 
-/* A server is chosen once, but somebody may add a lifecycle rule at any time. */
-static void warn_of_store(struct backup *backup, bool is_first) {
-    const char *warning = is_first ? object_store_put_warning(backup->store) : NULL;
+static void warn_of_store(struct backup *backup) {
+    const char *warning = object_store_put_warning(backup->store);
     if (warning) backup_warn(backup, "%s", warning);
 
     warning = object_store_lifecycle_warning(backup->store);
@@ -412,7 +411,7 @@ int backup_create(struct backup *backup, const struct create_options *given, str
     if (!status) status = open_catalog(backup, &catalog);
     if (!status) status = run_with_marker(&creation, &catalog, created);
     created->is_first = !creation.last_ms;
-    if (!status) warn_of_store(backup, created->is_first);
+    if (!status) warn_of_store(backup);
     if (!status) status = check_leaders_confirmed(backup, &creation.leaders);
     if (!status) status = check_has_all_keys(backup, &creation.point);
     if (!status) status = saved_services_check(backup, &creation.services);
