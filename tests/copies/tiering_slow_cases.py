@@ -100,7 +100,8 @@ def a_store_that_is_away():
         equal(configure(node, "t", retention_bytes=5 * BATCH_BYTES), 0, "a retention")
         wait_for(lambda: p.local_bases(node) == [4, 6, 8], "expired segments to go")
         equal(p.start(), 4, "the start")
-        check(node.says("some of them never reached the store"), "the log does not say so")
+        with open(node.log, encoding="utf-8", errors="replace") as log:
+            check(any("WARN" in line and "some of them never reached the store" in line for line in log), "the log does not warn of it")
 
         mock.meddle = None
         p.wait_until(localStartOffset=8, remoteSegments=2, problem=None)

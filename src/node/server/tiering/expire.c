@@ -100,7 +100,8 @@ static int64_t retained_from(struct tiering *t, struct tier *tier, const struct 
     return e.start;
 }
 
-static void move_start(struct tier *tier, const struct tier_view *view, int64_t start, const char *why) {
+static void move_start(struct tier *tier, const struct tier_view *view, int64_t start, int level,
+                       const char *why) {
     struct replica *p = tier->replica;
     ASSERT(view->leads); /* followers take the log start from their leader */
 
@@ -109,8 +110,8 @@ static void move_start(struct tier *tier, const struct tier_view *view, int64_t 
 
     if (tier_is_as_seen(tier, view) && start > log_start_offset(p->log) &&
         !log_delete_records(p->log, start)) {
-        LOG_INFO("tiering", "%s: the log starts at offset %lld now: %s", log_name(p->log), (long long)start,
-                 why);
+        LOG_AT(level, "tiering", "%s: the log starts at offset %lld now: %s", log_name(p->log),
+               (long long)start, why);
         replica_wake(p);
     }
     log_unlock(p->log);
@@ -145,7 +146,7 @@ static int apply_retention(struct tiering *t, struct tier *tier, struct tier_vie
         tier_limit_retention(t, tier, &now);
         int64_t start = retained_from(t, tier, &now);
         bool are_copied = start <= tier_copied_to(t, &now.log);
-        move_start(tier, &now, start,
+        move_start(tier, &now, start, are_copied ? LOG_INFO : LOG_WARN,
                    are_copied ? "older records have expired"
                               : "older records have expired, and some of them never reached the store");
     }
@@ -189,7 +190,7 @@ enum outcome tier_expire(struct tier_job *job) {
 
     if (!err && view.leads && start > view.log.start) {
         err = tiering_await_controller(t, &job->problem);
-        if (!err) move_start(tier, &view, start, "remote storage has no older records");
+        if (!err) move_start(tier, &view, start, LOG_INFO, "remote storage has no older records");
     } else if (!err && view.leads) {
         err = apply_retention(t, tier, &view, &job->problem);
     }
