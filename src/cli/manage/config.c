@@ -236,6 +236,11 @@ struct kstr config_resolve_units(struct admin *a, struct kstr name, struct kstr 
               "the "
               "suffix .dlq, where they stay if a transaction aborts, and can be repeated after a failure\n",
               stderr);
+    if (kstr_is(name, "errors.deadletterqueue.copy.record.enable") && value.len > 0 &&
+        strcasestr(admin_cstr(a, value), "true"))
+        fputs("warning: whoever may read the group's dead-letter topic will see failed records from every "
+              "topic that the group reads. Restrict Read on that topic\n",
+              stderr);
     return units_resolve(&a->arena, name, value);
 }
 
