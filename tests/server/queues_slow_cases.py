@@ -418,5 +418,21 @@ def a_reset_outlives_a_restart_but_not_a_cut():
                 equal(worker.take()[0][0], kept, "the first record")
 
 
+@own_node
+def a_reset_beyond_the_end_is_not_taken_for_lost_records():
+    with one_node({}) as (broker, queue):
+        write_singly(queue, 2)
+        queue.reset(10)
+        broker.kill()
+        broker.start()
+        queue.fetch("jobs")  # waits for the leader
+
+        with Worker(queue) as worker:
+            write_singly(queue, 1)
+            equal(worker.take()[0][0], 2, "the first record")
+            said = broker.log_tail(1000)
+            check("was reset to offset 10, but the log ended at offset 2" in said and "the log was truncated" not in said, said)
+
+
 if __name__ == "__main__":
     main()

@@ -81,6 +81,10 @@ static int64_t stored_end(const struct share_state_response *stored) {
     return stored->start_offset;
 }
 
+bool share_history_is_reset(const struct share_state_response *stored) {
+    return kstr_begins_with(stored->log_position, SHARE_RESET_IN_EPOCH);
+}
+
 int16_t share_history_check(struct shared_partition *p, const struct share_state_response *stored,
                             struct share_log_mark *mark, int64_t *fork) {
     int64_t delivered_to = stored_end(stored);
@@ -105,7 +109,15 @@ int16_t share_history_check(struct shared_partition *p, const struct share_state
     loop_return(p->home->loop, left);
     arena_free(&arena);
 
-    if (*fork >= 0)
+    if (*fork >= 0 && share_history_is_reset(stored))
+        LOG_WARN(
+            "share",
+            "group %.*s, partition %d of %s: the group was reset to offset %lld, but the log ended at "
+            "offset %lld when a leader took over. Either the reset went beyond the log's end, or the log "
+            "has lost records since. The group continues at offset %lld",
+            (int)p->group.len, p->group.s, p->index, p->replica->topic->name, (long long)delivered_to,
+            (long long)*fork, (long long)*fork);
+    else if (*fork >= 0)
         LOG_WARN("share",
                  "group %.*s, partition %d of %s: the log was truncated, and has lost records that the group "
                  "got at offsets %lld to %lld. The group continues at offset %lld",

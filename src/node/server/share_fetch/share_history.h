@@ -24,6 +24,8 @@ struct share_log_mark {
     char text[POSITION_TEXT_MAX]; /* changes only with the epoch, so its own offset may be lower */
 };
 
+/* Has the group got no record since an administrator set its offset? */
+bool share_history_is_reset(const struct share_state_response *stored);
 /* Home loop, without locks. Sets *fork to the offset from which the stored state speaks of records that the
  * log no longer has, and logs that; -1: there is none. *mark is for what remains. 0 or Kafka's error code. */
 int16_t share_history_check(struct shared_partition *p, const struct share_state_response *stored,

@@ -60,8 +60,9 @@ struct persist {
     struct remote_search search; /* finds a start offset by time, during a load */
     bool waits_for_store;        /* likewise */
     bool is_pinning, has_pinned; /* a load writes the state's first position; it has tried that */
-    bool is_check, revives;      /* a read for an idle partition; a member waits for it */
-    int64_t began_ns;            /* when the load began, if it is measured */
+    bool has_lost_delivered; /* the state goes back over records that the group got, not only over a reset */
+    bool is_check, revives;  /* a read for an idle partition; a member waits for it */
+    int64_t began_ns;        /* when the load began, if it is measured */
     struct persist *next, *prev; /* links in the list of those that wait to try again */
     struct persist *after;       /* the share partition's next write */
 };
@@ -224,6 +225,7 @@ static int16_t load(struct persist *j, const struct share_state_response *from, 
 static void begin_truncation(struct persist *j, const struct share_state_response *stored, int64_t offset) {
     j->op.api = SHARE_STATE_WRITE;
     j->in.is_truncated = true;
+    j->has_lost_delivered = !share_history_is_reset(stored);
     j->in.truncated_at = offset;
     j->in.state_epoch = stored->state_epoch;
     j->in.start_offset = stored->start_offset < offset ? stored->start_offset : offset;
@@ -253,7 +255,7 @@ static void begin_pinning(struct persist *j, const struct share_state_response *
 /* After either of those two writes. */
 static void read_again(struct persist *j) {
     shared_lock(j->p);
-    j->p->truncations += j->in.is_truncated;
+    j->p->truncations += j->in.is_truncated && j->has_lost_delivered;
     shared_unlock(j->p);
 
     j->op.api = SHARE_STATE_READ;
