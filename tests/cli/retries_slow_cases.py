@@ -1,6 +1,8 @@
 """The commands that write records, when the answer to a Produce request is lost."""
 
+import json
 import os
+import shutil
 import signal
 import subprocess
 import threading
@@ -8,6 +10,7 @@ from pathlib import Path
 
 from lib.broker import Broker, ottla_binary
 from lib.case import CLEANUPS, case, case_folder, check, equal, main, run, wait_for
+from lib.nodes import BOTH, Nodes
 from lib.proxy import INIT_PRODUCER_ID, PRODUCE, Proxy
 
 LINES = [str(number) for number in range(100)]
@@ -68,7 +71,9 @@ def produce_stores_each_line_once():
 def produce_warns_if_the_settings_allow_repeats():
     line = Line()
     for options, reason in ((("-a", "1"), "acks is not all"), (("-X", "enable.idempotence=false"), "enable.idempotence is false"),
-                            (("-X", "max.in.flight.requests.per.connection=6"), "is above 5")):
+                            (("-X", "max.in.flight.requests.per.connection=6"), "with these settings"),
+                            (("-X", "max.in.flight=0x10"), "with these settings"),
+                            (("-X", "queue.buffering.backpressure.threshold=10"), "with these settings")):
         equal(line.produce(*options), (LINES, ""), f"an undisturbed run with {options}")
 
         line.lose_answer()
@@ -89,7 +94,8 @@ def produce_works_without_a_producer_id():
     for options in ((), ONLY_LIBRDKAFKA):
         line.lose_answer()
         stored, said = line.produce(*options)
-        check(set(stored) == set(LINES) and "twice" in said and "no producer id" in said, f"{len(stored)} records, and {said}")
+        check(set(stored) == set(LINES) and "twice" in said and "no producer id" in said and "waited in vain" in said,
+              f"{len(stored)} records, and {said}")
 
 
 @case(needs=())
@@ -105,14 +111,99 @@ def an_interrupted_produce_warns_of_a_second_run():
     line = Line()
     topic, pipe = line.new_topic(), Path(case_folder(), "pipe")
     os.mkfifo(pipe)
-    command = [ottla_binary(), "produce", topic, str(pipe), "-b", line.broker.bootstrap]
+    command = [ottla_binary(), "produce", topic, str(pipe), "-b", line.broker.bootstrap, "-X", "max.in.flight=1"]
     with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as process, pipe.open("w", encoding="utf-8") as writer:
         print("the first record", file=writer, flush=True)
         wait_for(lambda: line.stored(topic), "the first record")
+
+        # With one request in flight, the second record shows that the first has been confirmed.
+        print("second", file=writer, flush=True)
+        wait_for(lambda: "second" in line.stored(topic), "the second record")
         process.send_signal(signal.SIGINT)
         writer.close()
         said = process.communicate(timeout=60)[1]
-    check("a second run would send it again" in said or "nevertheless" in said, said)
+    check("a second run would send" in said, said)
+
+
+@case(needs=())
+def valid_records_between_many_rejected_ones_arrive():
+    line = Line()
+    lines = ["x" * 5000 if number % 10 == 3 else str(number) for number in range(10_000)]
+    line.file.write_text("\n".join(lines) + "\n", encoding="utf-8")
+
+    for options in ((), ("-X", "retries=3")):
+        topic = line.new_topic()
+        run([ottla_binary(), "topic", "alter", topic, "-c", "max.message.bytes=2000", "-b", line.broker.bootstrap])
+        line.finish([ottla_binary(), "produce", topic, "-X", "batch.size=1000", "-b", line.broker.bootstrap, *options], status=1)
+        stored = line.stored(topic)
+        check(stored == [text for text in lines if text[0] != "x"], f"{len(stored)} records with {options}")
+
+
+def produce_from_pipe(bootstrap, topic, *options):
+    command = [ottla_binary(), "produce", topic, "-b", bootstrap, *options]
+    process = CLEANUPS.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True))
+    CLEANUPS.callback(process.kill)
+    return process
+
+
+def feed(process, *lines):
+    print(*lines, sep="\n", file=process.stdin, flush=True)
+
+
+@case(needs=())
+def produce_goes_on_after_the_log_has_lost_records():
+    def write(process, topic, text):
+        feed(process, text)
+        wait_for(lambda: text in line.stored(topic), f"the record {text}", 60)
+
+    line = Line()
+    broker, copy = line.broker, Path(case_folder(), "copy")
+    topic, strict_topic = line.new_topic(), line.new_topic()
+    process = produce_from_pipe(broker.bootstrap, topic, "-H", "h=v", "-X", "batch.num.messages=7")
+    strict = produce_from_pipe(broker.bootstrap, strict_topic, "-i")
+
+    write(process, topic, "kept")
+    write(strict, strict_topic, "kept")
+    broker.stop()
+    run(["cp", "-a", "--sparse=always", broker.data, copy])
+    broker.start()
+    write(process, topic, "lost")
+    write(strict, strict_topic, "lost")
+    broker.stop()
+    shutil.rmtree(broker.data)
+    copy.rename(broker.data)
+    broker.start()
+
+    # The pipe stays open and idle.
+    feed(process, *LINES)
+    wait_for(lambda: LINES[-1] in line.stored(topic), "the rejected records", 60)
+    said = process.communicate("last\n", timeout=60)[1]
+    equal((process.returncode, line.stored(topic)), (0, ["kept", *LINES, "last"]), f"the result, with {said}")
+    check("has lost records" in said and "may be in" not in said and "Fatal" not in said, said)
+    records = run([ottla_binary(), "consume", topic, "-e", "-f", "json", "-b", broker.bootstrap]).splitlines()
+    equal(len({json.dumps(json.loads(record)["headers"]) for record in records}), 1, "the different headers")
+
+    said = strict.communicate("rejected\n", timeout=60)[1]
+    check(strict.returncode == 1 and "may be in" not in said, said)
+
+
+@case(needs=())
+def a_new_leader_is_no_reason_to_warn():
+    def ottla(*words):
+        return run([ottla_binary(), *words, "-b", nodes[1].bootstrap])
+
+    with Nodes(BOTH, "broker") as nodes:
+        ottla("topic", "create", "t", "--assignment", "1")
+        process = produce_from_pipe(nodes[1].bootstrap, "t", "-a", "1")
+        feed(process, "before")
+        wait_for(lambda: ottla("consume", "t", "-e"), "the first record")
+
+        move = [{"name": "t", "partitions": [{"partitionIndex": 0, "replicas": [2]}]}]
+        nodes[1].ask("AlterPartitionReassignments", 0, timeoutMs=30_000, topics=move)
+        wait_for(lambda: nodes[1].partitions("t")[0]["leaderId"] == 2, "the new leader", 60)
+
+        said = process.communicate("after\n", timeout=60)[1]
+        equal((process.returncode, said, ottla("consume", "t", "-e").split()), (0, "", ["before", "after"]), "the result")
 
 
 @case(needs=())

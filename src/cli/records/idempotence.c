@@ -1,6 +1,5 @@
 #include "cli/records/idempotence.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "api/init_producer_id.h"
@@ -13,7 +12,7 @@
 enum {
     ID_WAIT_MS = 3000, /* the controllers may be down, while the partitions' leaders work */
     POLL_MS = 20,
-    IN_FLIGHT_MAX = 5, /* the number of batches that a leader remembers */
+    NOTICED_WAIT_MS = 1000,
     /* The newest InitProducerId of a broker that can still store message formats without producer ids. */
     OLD_FORMATS_VERSION = 4,
 };
@@ -27,23 +26,13 @@ static bool has_value(const rd_kafka_conf_t *conf, const char *name, const char 
     return !strcmp(text, value);
 }
 
-static bool is_idempotent(const rd_kafka_conf_t *conf) {
-    return has_value(conf, "enable.idempotence", "true");
-}
+bool idempotence_is_on(const rd_kafka_conf_t *conf) { return has_value(conf, "enable.idempotence", "true"); }
 
-/* librdkafka's own default is far above the limit, but gives way to it. */
-static bool wants_many_in_flight(const struct client_config *f) {
-    const char *value = client_config_get(f, "max.in.flight.requests.per.connection")
-                            ?: client_config_get(f, "max.in.flight");
-    return value && strtoll(value, NULL, 10) > IN_FLIGHT_MAX;
-}
-
+/* These spare the question to the cluster. Other conflicts show when the producer is created. */
 static const char *forbidden_by_user(const struct client_config *f, const rd_kafka_conf_t *conf) {
     if (client_config_get(f, "enable.idempotence")) return "enable.idempotence is false";
     if (!has_value(conf, "acks", "-1")) return "acks is not all";
     if (has_value(conf, "retries", "0")) return "retries is 0";
-    if (wants_many_in_flight(f)) return "max.in.flight.requests.per.connection is above 5";
-    if (has_value(conf, "queuing.strategy", "lifo")) return "queuing.strategy is lifo";
     if (has_value(conf, "api.version.request", "false")) return "api.version.request is false";
     return NULL;
 }
@@ -94,7 +83,7 @@ static bool librdkafka_gets_id(const rd_kafka_conf_t *like) {
     rd_kafka_t *rk = rdk()->new (RD_KAFKA_PRODUCER, conf, why, sizeof why);
     if (!rk) {
         rdk()->conf_destroy(conf);
-        return false;
+        return true; /* the settings are at fault, which idempotence_create will find, too */
     }
 
     bool has_id = false;
@@ -115,7 +104,10 @@ static bool librdkafka_gets_id(const rd_kafka_conf_t *like) {
 
 /* An idempotent producer without an id would send nothing until its records time out. */
 static const char *forbidden_by_cluster(const rd_kafka_conf_t *conf, struct admin *admin, const char *topic) {
+    int64_t began_ms = clock_mono_ms();
     bool gives_id = admin ? idempotence_ask_id(admin) >= 0 : librdkafka_gets_id(conf);
+    if (!gives_id && clock_mono_ms() - began_ms >= NOTICED_WAIT_MS)
+        fprintf(stderr, "ottla: note: waited in vain for a producer id; sending without idempotence\n");
     if (!gives_id)
         return "the cluster gave no producer id (its controllers may be down, or Kafka before 2.8 needs the "
                "right IdempotentWrite)";
@@ -125,12 +117,22 @@ static const char *forbidden_by_cluster(const rd_kafka_conf_t *conf, struct admi
     return NULL;
 }
 
-const char *idempotence_choose(struct cli *c, rd_kafka_conf_t *conf, struct admin *admin, const char *topic) {
-    if (is_idempotent(conf)) return NULL; /* the user insists on it */
+const char *idempotence_obstacle(struct cli *c, const rd_kafka_conf_t *conf, struct admin *admin,
+                                 const char *topic) {
+    return forbidden_by_user(c->client_config, conf) ?: forbidden_by_cluster(conf, admin, topic);
+}
 
-    const char *why = forbidden_by_user(c->client_config, conf) ?: forbidden_by_cluster(conf, admin, topic);
-    if (!why) rdk()->conf_set(conf, "enable.idempotence", "true", NULL, 0);
-    return why;
+rd_kafka_t *idempotence_create(const rd_kafka_conf_t *like) {
+    char why[300];
+    size_t id_size = 0;
+    if (rdk()->conf_get(like, "transactional.id", NULL, &id_size) == RD_KAFKA_CONF_OK && id_size > 1)
+        return NULL; /* kafka_create explains it */
+
+    rd_kafka_conf_t *conf = rdk()->conf_dup(like);
+    rdk()->conf_set(conf, "enable.idempotence", "true", why, sizeof why);
+    rd_kafka_t *rk = rdk()->new (RD_KAFKA_PRODUCER, conf, why, sizeof why);
+    if (!rk) rdk()->conf_destroy(conf);
+    return rk;
 }
 
 /* ---- repeats ---- */
@@ -143,9 +145,21 @@ static rd_kafka_resp_err_t count_request(rd_kafka_t *rk, int socket, const char 
     return RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
+static rd_kafka_resp_err_t count_answer(rd_kafka_t *rk, int socket, const char *broker, int32_t broker_id,
+                                        int16_t api, int16_t version, int32_t correlation, size_t size,
+                                        int64_t rtt, rd_kafka_resp_err_t err, void *opaque) {
+    struct repeats *repeats = opaque;
+    if (api == API_PRODUCE && !err) repeats->answers++;
+    return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
 static rd_kafka_resp_err_t begin_counting(rd_kafka_t *rk, const rd_kafka_conf_t *conf, void *opaque,
                                           char *why, size_t why_size) {
-    if (is_idempotent(conf) || has_value(conf, "retries", "0")) return RD_KAFKA_RESP_ERR_NO_ERROR;
+    if (idempotence_is_on(conf) || has_value(conf, "retries", "0")) return RD_KAFKA_RESP_ERR_NO_ERROR;
+
+    /* With acks=all, a leader may store a batch and then answer with an error. */
+    if (has_value(conf, "acks", "1"))
+        rdk()->interceptor_add_on_response_received(rk, "ottla", count_answer, opaque);
     return rdk()->interceptor_add_on_request_sent(rk, "ottla", count_request, opaque);
 }
 
@@ -159,7 +173,7 @@ void repeats_count_report(struct repeats *repeats, rd_kafka_event_t *report) {
 }
 
 void repeats_warn(const struct repeats *repeats, const char *topic, const char *why) {
-    if (repeats->requests <= repeats->batches) return;
+    if (repeats->requests <= repeats->batches || repeats->requests <= repeats->answers) return;
 
     fprint_escaped(stderr,
                    "ottla: warning: some records may be in '%s' twice: they were sent again after a failed "

@@ -8,9 +8,13 @@
 #include "cli/records/librdkafka.h"
 #include "client/admin/admin.h"
 
-/* Turns idempotence on in an otherwise complete configuration, if it is possible. admin NULL: only librdkafka
- * can log in. Returns why it is not possible, as static text; NULL: the producer is idempotent. */
-const char *idempotence_choose(struct cli *c, rd_kafka_conf_t *conf, struct admin *admin, const char *topic);
+bool idempotence_is_on(const rd_kafka_conf_t *conf);
+/* Why a producer with this otherwise complete configuration cannot be idempotent, as static text; NULL: no
+ * reason is known. admin NULL: only librdkafka can log in. */
+const char *idempotence_obstacle(struct cli *c, const rd_kafka_conf_t *conf, struct admin *admin,
+                                 const char *topic);
+/* An idempotent producer with a copy of the configuration. NULL, without a message: librdkafka refuses it. */
+rd_kafka_t *idempotence_create(const rd_kafka_conf_t *like);
 /* A new producer id, with the epoch 0; -1: the cluster gives none. */
 int64_t idempotence_ask_id(struct admin *admin);
 
@@ -18,6 +22,7 @@ int64_t idempotence_ask_id(struct admin *admin);
  * retries. */
 struct repeats {
     _Atomic int64_t requests; /* counted on librdkafka's threads, and only without idempotence */
+    _Atomic int64_t answers;  /* counted only with acks=1, where an answer with an error means "not stored" */
     int64_t batches;
 };
 
@@ -25,8 +30,8 @@ struct repeats {
 void repeats_watch(struct repeats *repeats, rd_kafka_conf_t *conf);
 /* Call it for each delivery report. */
 void repeats_count_report(struct repeats *repeats, rd_kafka_event_t *report);
-/* After the last report: prints a warning if a batch was sent more than once. why: from idempotence_choose,
- * or NULL. */
+/* After the last report: prints a warning if a batch may have been stored more than once. why: why the
+ * producer is not idempotent, or NULL. */
 void repeats_warn(const struct repeats *repeats, const char *topic, const char *why);
 
 #endif

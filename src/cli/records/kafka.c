@@ -143,6 +143,9 @@ int kafka_read_ahead(struct cli *c, rd_kafka_conf_t *conf) {
 static void print_log(const rd_kafka_t *rk, int level, const char *facility, const char *text) {
     if (level > 3) return;
 
+    /* It also comes as an event, and the command decides whether it is fatal. */
+    if (!strcmp(facility, "FATAL") && strstr(text, "ProduceRequest")) return;
+
     /* The usual one, when a broker is down: "…: Connect to ipv4#HOST:PORT failed: WHY (after 0ms …)". */
     const char *attempt = strstr(text, "Connect to ipv");
     char address[64], why[128];

@@ -59,6 +59,7 @@
     F(incremental_unassign)                                                                                  \
     F(init_transactions)                                                                                     \
     F(interceptor_add_on_request_sent)                                                                       \
+    F(interceptor_add_on_response_received)                                                                  \
     F(last_error)                                                                                            \
     F(message_destroy)                                                                                       \
     F(message_errstr)                                                                                        \

@@ -95,6 +95,17 @@ static enum read_result open_file(struct lines *l) {
     return READ_OK;
 }
 
+/* false: reading is to stop. */
+static bool idle_until_readable(const struct lines_stream *s) {
+    enum { IDLE_MS = 100 };
+    if (!s->options.on_idle || s->start >= 0) return true;
+
+    int ready;
+    while (!(ready = poll(&(struct pollfd){s->fd, POLLIN, 0}, 1, IDLE_MS)))
+        if (!s->options.on_idle(s->options.ctx)) return false;
+    return ready > 0 || errno != EINTR;
+}
+
 /* May the lookahead read from its pipe once more? */
 static bool wait_for_pipe(struct lines *l) {
     if (l->stream->kept.len >= LOOK_AHEAD_MAX) return false;
@@ -124,6 +135,7 @@ static enum read_result read_bytes(struct lines *l, struct strbuf *to) {
 
     bool keeps = l->is_looking_ahead && s->start < 0;
     if (keeps && !(wait_for_pipe(l) && strbuf_reserve(&s->kept, PIECE))) return READ_STOPPED;
+    if (!idle_until_readable(s)) return READ_STOPPED;
     ssize_t n = read(s->fd, room, PIECE);
     if (n < 0)
         return errno == EINTR ? READ_STOPPED : lines_fail(l, "cannot read the file: %s", strerror(errno));

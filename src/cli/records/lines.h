@@ -27,6 +27,9 @@ struct lines_options {
     /* Lines must come out as UTF-8: a file that is not is read as windows-1252. Otherwise such bytes stay. */
     bool needs_text;
     bool ends_at_any_cr; /* as in Java. Otherwise a CR alone ends lines only in a file without LF */
+    /* Called several times a second while a pipe has nothing to read; false stops reading. May be NULL. */
+    bool (*on_idle)(void *ctx);
+    void *ctx;
 };
 
 struct lines_stream;

@@ -365,8 +365,7 @@ static int send_input(struct producer *p, struct input *in) {
     if (p->format == FORMAT_JSON && in->content == CONTENT_OBJECTS && !p->content)
         lines_notice(&in->lines, "each object is sent whole, as the value of a record");
 
-    while (!status && !rdk()->fatal_error(p->sender.rk, NULL, 0) &&
-           (result = read_record(p, in)) <= READ_BAD_RECORD) {
+    while (!status && !sender_has_given_up(&p->sender) && (result = read_record(p, in)) <= READ_BAD_RECORD) {
         if ((status = check_format(p, &in->lines))) break;
         if (!result) notice_time(p, in);
         if (result)
@@ -579,6 +578,12 @@ static void warn_of_second_run(const struct producer *p, int status) {
                  (long long)s->in_doubt, s->in_doubt == 1 ? "" : "s", s->topic);
 }
 
+/* Records that have to be sent again must not wait for the pipe's next line. */
+static bool tend_sender(void *sender) {
+    sender_tend(sender);
+    return !kafka_interrupted();
+}
+
 static int produce(struct cli *c) {
     struct producer p = {
         .c = c, .schemas = record_schemas_create(c), .sender = {.c = c, .topic = c->args[0]}};
@@ -597,6 +602,8 @@ static int produce(struct cli *c) {
     progress_init(&s->progress);
     s->progress.on = s->progress.on && !(c->args_n < 2 && isatty(STDIN_FILENO)); /* it would disturb typing */
     s->started_ms = clock_mono_ms();
+    p.reading.on_idle = tend_sender;
+    p.reading.ctx = s;
     status = send_files(&p);
     sender_finish(s);
 

@@ -18,9 +18,7 @@ bool refused_for_its_records(rd_kafka_resp_err_t error) {
 
 /* ---- the copy ---- */
 
-/* librdkafka hides the timestamp of a message that has an error. Without it the copy would be another record,
- * which the broker might take. */
-static int64_t timestamp_of(const rd_kafka_message_t *m) {
+int64_t timestamp_of_failed(const rd_kafka_message_t *m) {
     rd_kafka_message_t *own = (rd_kafka_message_t *)m;
     rd_kafka_resp_err_t err = own->err;
     own->err = RD_KAFKA_RESP_ERR_NO_ERROR;
@@ -31,8 +29,8 @@ static int64_t timestamp_of(const rd_kafka_message_t *m) {
 
 static int add_message(struct refused_batch *b, const rd_kafka_message_t *m) {
     struct message_headers headers = message_headers_of(m);
-    int err = batch_builder_add_full(&b->builder, b->n, timestamp_of(m), m->key, m->key_len, m->payload,
-                                     m->len, headers.at, headers.n);
+    int err = batch_builder_add_full(&b->builder, b->n, timestamp_of_failed(m), m->key, m->key_len,
+                                     m->payload, m->len, headers.at, headers.n);
     vec_free(&headers);
     return err;
 }

@@ -28,6 +28,9 @@ struct refused_batch {
 
 /* Is it an error for which a broker names single records? */
 bool refused_for_its_records(rd_kafka_resp_err_t error);
+/* librdkafka hides the timestamp of a message that has an error. Without it a copy would be another record,
+ * which the broker might take. */
+int64_t timestamp_of_failed(const rd_kafka_message_t *m);
 /* Copies the records of a delivery report, which are those of one batch; reads all of the event. The leader
  * may accept the copy after all, and the request may be repeated. So give it an unused producer id, or -1. */
 struct refused_batch *refused_batch_create(rd_kafka_event_t *report, int64_t producer_id);
