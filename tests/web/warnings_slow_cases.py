@@ -86,6 +86,10 @@ def a_commit_has_metadata_of_its_own():
             said = warning_of(web, "/consumers/g/instances/c/offsets", {"offsets": offsets})
             equal("may skip records" in said, bool(metadata), f"a warning for {metadata!r}")
 
+        with Web(broker.bootstrap, "-X", f"ottla.rest.peers={web.address}") as other:
+            said = warning_of(other, "/consumers/g/instances/c/offsets", {"offsets": offsets})
+            check("may skip records" in said, f"the warning through another server: {said!r}")
+
 
 @case(needs=())
 def rest_repeats_records_without_a_producer_id():

@@ -27,6 +27,7 @@ enum {
     GLANCE_MS = 250, /* a client that has gone is noticed within this time */
     REQUEST_MAX = 2 << 20,
     ANSWER_MAX = 256 << 20,
+    WARNING_MAX = 4096,
 };
 
 static const char receipt = 'y';
@@ -46,12 +47,14 @@ struct forward {
     enum forward_purpose asked;
     struct http_call *call; /* NULL: none */
     struct http_response response;
+    struct strbuf warning; /* the answer's Ottla-Warning */
 };
 
 static void hang_up(struct forward *f) {
     http_call_end(f->call);
     f->call = NULL;
     http_response_free(&f->response);
+    strbuf_free(&f->warning);
 }
 
 /* ---- asking ---- */
@@ -74,6 +77,7 @@ static void write_url(const struct forward *f, struct web_request *q, struct str
 /* Begins to ask the peer at f->url. */
 static void ask_peer(struct forward *f, struct web_request *q, enum forward_purpose purpose) {
     f->asked = purpose;
+    strbuf_init(&f->warning, WARNING_MAX);
 
     struct strbuf url, authorization;
     strbuf_init(&url, REQUEST_MAX);
@@ -92,7 +96,9 @@ static void ask_peer(struct forward *f, struct web_request *q, enum forward_purp
                                    .timeout_ms = QUESTION_MS,
                                    .connect_ms = QUESTION_MS,
                                    .response_max = ANSWER_MAX,
-                                   .length_header = "Ottla-Length"};
+                                   .length_header = "Ottla-Length",
+                                   .kept_header = "Ottla-Warning",
+                                   .kept_value = &f->warning};
     if (purpose == FORWARD_REQUEST) {
         request.method = web_method_name(q->method);
         request.body = q->body.s;
@@ -128,6 +134,7 @@ static void copy_answer(struct forward *f, struct web_request *q) {
     q->status = response->status;
     strbuf_add(&q->json.out, response->body.s, response->body.len);
     strbuf_free(&response->body);
+    if (f->warning.len) web_add_header(q, "Ottla-Warning", strbuf_str(&f->warning));
 }
 
 /* err: the result of the call, which has ended. FORWARD_NOWHERE: continue. */
