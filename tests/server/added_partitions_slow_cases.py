@@ -147,6 +147,64 @@ def a_commit_in_between_does_not_hide_the_partition():
 
 
 @case(needs=())
+def a_group_that_never_commits_begins_at_the_start_once():
+    with Nodes(BOTH, **QUICK) as nodes:
+        node = nodes[1]
+        ottla(node, "topic", "create", "t", "-p", 1)
+        classic = Classic(node, "classic", "t", "c", (0,)).join()
+        modern = Modern(node, "modern", "t", "m")
+        wait_for(modern.beat, "an assignment")
+        grow(node, 2)
+        equal(starts(node, "classic", 2), [-1, 0], "what a monitor is told before the assignment")
+
+        classic.assignment = Classic(node, "classic", "t", "unused", (0, 1)).assignment
+        classic.join()
+        wait_for(lambda: len(modern.beat()) == 2, "the added partition", 60)
+        for group in ("classic", "modern") * 2:
+            equal(starts(node, group, 2), [-1, 0], f"the starts of {group} in the first assignment")
+
+        classic.join()
+        Modern(node, "modern", "t", "second")
+        for group in ("classic", "modern"):
+            equal(starts(node, group, 2), [-1, -1], f"the starts of {group} after a rebalance")
+
+
+@case(needs=())
+def commits_without_the_number_of_partitions_get_it_when_the_topic_grows():
+    """Like those of an earlier version or a link, these commits lack the tagged field."""
+
+    def records_of_groups():
+        topics = [{"name": "__consumer_offsets", "partitions": [{"partitionIndex": 0, "timestamp": -1}]}]
+        return node.ask("ListOffsets", 1, replicaId=-1, topics=topics)["topics"][0]["partitions"][0]["offset"]
+
+    with Nodes(BOTH, **QUICK) as nodes:
+        node = nodes[1]
+        ottla(node, "topic", "create", "t", "-p", 2)
+        commit_without_member(node, "g", {0: 5})
+        Classic(node, "g", "t", "g", (0, 1)).join().leave()
+
+        before = records_of_groups()
+        grow(node, 3)
+        wait_for(lambda: records_of_groups() > before, "the offset to be written again")
+        node.kill()
+        node.start()
+        nodes.complete()
+        equal(starts(node, "g", 3), [5, -1, 0], "the starts after a restart")
+
+
+@case(needs=())
+def a_reset_of_all_topics_includes_the_added_partition():
+    with Nodes(BOTH, **QUICK) as nodes, wire.Connection(nodes[1].bootstrap) as c:
+        node = nodes[1]
+        ottla(node, "topic", "create", "t", "-p", 1)
+        commit_without_member(node, "g", {0: 0})
+        grow(node, 2)
+        fill(c, "t", 50, 1)
+        ottla(node, "group", "reset", "g", "--all-topics", "--to", "latest", "-x")
+        equal(starts(node, "g", 2), [0, 50], "the starts")
+
+
+@case(needs=())
 def a_deleted_offset_stays_deleted():
     with Nodes(BOTH, **QUICK) as nodes:
         node = nodes[1]
@@ -264,9 +322,9 @@ def stopped_consumers_of_java_miss_nothing():
 
 @case(needs=())
 def topic_alter_warns_of_keys():
-    def alter(topic):
-        command = [ottla_binary(), "topic", "alter", topic, "-p", "2", "-b", nodes[1].bootstrap]
-        return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60, check=True).stderr
+    def alter(topic, *options, count="2"):
+        command = [ottla_binary(), "topic", "alter", topic, "-p", count, "-b", nodes[1].bootstrap, *options]
+        return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60, check=False).stderr
 
     with Nodes(BOTH) as nodes:
         ottla(nodes[1], "topic", "create", "t", "-p", 1)
@@ -274,6 +332,8 @@ def topic_alter_warns_of_keys():
         said = alter("t")
         check("new records before its old ones" in said and "compacted" not in said, said)
         check("is compacted" in (said := alter("table")), said)
+        check("is compacted" not in (said := alter("table", count="1")), said)
+        check("new records before its old ones" in (said := alter("t", "--json", count="3")), said)
 
 
 if __name__ == "__main__":

@@ -57,7 +57,7 @@ static bool choose(struct tool_run *r, struct group_view *g) {
     struct group_view chosen = {.name = g->name};
     const char *text;
     if (!tool_done(r, group_ask_committed(&r->admin, g))) return false;
-    if (tool_has(r, "all-topics")) return true;
+    if (tool_has(r, "all-topics")) return tool_done(r, group_ask_unlisted(&r->admin, g));
     if (!tool_has(r, "topic") && !tool_has(r, "from-file"))
         return tool_usage(r, "One of the reset scopes should be defined: --all-topics, --topic.");
     for (int at = 0; (text = tool_next(r, "topic", &at));)

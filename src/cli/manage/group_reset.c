@@ -81,7 +81,7 @@ static int choose(struct cli *c, struct admin *a, struct group_view *g) {
     struct group_view chosen = *g;
     const char *text;
     int at = 0;
-    if (cli_has(c, "all-topics")) return 0;
+    if (cli_has(c, "all-topics")) return group_ask_unlisted(a, g);
     chosen.partitions = NULL;
     chosen.partitions_n = chosen.partitions_cap = 0;
     while ((text = cli_next(c, "topic", &at))) {

@@ -225,16 +225,24 @@ static int alter_partitions(struct cli *c, struct admin *a) {
     if (r.results[0].error_code)
         return admin_reject(a, c->args[0], r.results[0].error_code, r.results[0].error_message);
     if (!c->json) printf("%s %s %d partitions\n", c->args[0], q.validate_only ? "can have" : "has", t.count);
-    if (!c->json)
-        fprintf(stderr,
-                "ottla: note: a key may go to a different partition from now on, so a consumer can read its "
-                "new records before its old ones. Groups that read the topic begin a new partition at its "
-                "start; on Apache Kafka or an earlier ottla they need auto.offset.reset=earliest for that\n");
+    fprintf(stderr,
+            "ottla: note: a key may go to a different partition from now on, so a consumer can read its "
+            "new records before its old ones. Groups that read the topic begin a new partition at its "
+            "start; on Apache Kafka or an earlier ottla they need auto.offset.reset=earliest for that\n");
     return 0;
+}
+
+/* true also if the topic's size is not known. */
+static bool would_grow(struct cli *c, struct admin *a) {
+    struct metadata_response r;
+    int64_t wanted = cli_number(c, "partitions", 1, INT32_MAX, 1);
+    if (admin_metadata(a, c->args, 1, &r) || r.topics_n != 1) return true;
+    return wanted > r.topics[0].partitions_n;
 }
 
 static int confirm_if_compacted(struct cli *c, struct admin *a) {
     if (!config_is_compacted(a, c->args[0])) return 0;
+    if (!would_grow(c, a) || c->failed) return c->failed;
     return confirm_warning(c,
                            "the topic is compacted: if a key moves to another partition, neither a new value "
                            "nor a tombstone removes its value from the old one");

@@ -262,14 +262,18 @@ static int keep_offsets(struct admin *a, struct group_view *g, const struct offs
     return err;
 }
 
-int group_ask_committed(struct admin *a, struct group_view *g) {
+/* topics_n -1: all topics. */
+static int ask_offsets(struct admin *a, struct group_view *g,
+                       struct offset_fetch_request_offset_fetch_request_topics *topics, int32_t topics_n) {
     struct offset_fetch_request q;
     struct offset_fetch_response r;
     struct offset_fetch_request_offset_fetch_request_group group;
     offset_fetch_request_init(&q);
     offset_fetch_request_offset_fetch_request_group_init(&group);
     q.group_id = group.group_id = g->name;
-    q.topics_n = group.topics_n = -1; /* all topics */
+    q.topics_n = -1; /* for a broker before OffsetFetch v8, which is asked for all topics in any case */
+    group.topics = topics;
+    group.topics_n = topics_n;
     q.groups = &group;
     q.groups_n = 1;
     int status = admin_call(a, &(struct client_call){.key = API_OFFSET_FETCH,
@@ -285,6 +289,8 @@ int group_ask_committed(struct admin *a, struct group_view *g) {
     if (code && code != KERR_GROUP_ID_NOT_FOUND) return admin_reject(a, g->name.s, code, KSTR_NULL);
     return keep_offsets(a, g, &r) ? admin_fail(a, "%s: too many partitions", g->name.s) : 0;
 }
+
+int group_ask_committed(struct admin *a, struct group_view *g) { return ask_offsets(a, g, NULL, -1); }
 
 void group_sort(struct group_view *g) { sort_by_two(g->partitions, g->partitions_n, topic, partition); }
 
@@ -308,16 +314,48 @@ int64_t group_partition_lag(const struct group_partition *p) {
     return p->unacknowledged >= 0 ? p->unacknowledged : p->end > next ? p->end - next : 0;
 }
 
-/* Gets the leaders of the partitions from the metadata of their topics. */
-static int ask_leaders(struct admin *a, struct group_view *g) {
-    struct metadata_response meta;
+/* The view is sorted. */
+static int ask_metadata(struct admin *a, const struct group_view *g, struct metadata_response *meta) {
     char **names = arena_calloc(&a->arena, (size_t)g->partitions_n + 1, sizeof *names);
     int n = 0;
     if (!names) return admin_fail(a, "too many partitions");
     for (int32_t i = 0; i < g->partitions_n; i++)
         if (i == 0 || !kstr_equal(g->partitions[i].topic, g->partitions[i - 1].topic))
             names[n++] = (char *)admin_cstr(a, g->partitions[i].topic);
-    int status = admin_metadata(a, names, n, &meta);
+    return admin_metadata(a, names, n, meta);
+}
+
+int group_ask_unlisted(struct admin *a, struct group_view *g) {
+    if (g->partitions_n == 0) return 0;
+    group_sort(g);
+
+    struct metadata_response meta = {0};
+    int status = ask_metadata(a, g, &meta);
+    if (status) return status;
+
+    struct offset_fetch_request_offset_fetch_request_topics *topics =
+        arena_calloc(&a->arena, (size_t)meta.topics_n + 1, sizeof *topics);
+    int32_t topics_n = 0;
+    if (!topics) return admin_fail(a, "too many partitions");
+
+    for (int32_t t = 0; t < meta.topics_n; t++) {
+        int32_t count = meta.topics[t].partitions_n, n = 0;
+        int32_t *unlisted = arena_calloc(&a->arena, (size_t)count + 1, sizeof *unlisted);
+        if (!unlisted) return admin_fail(a, "too many partitions");
+
+        for (int32_t partition = 0; partition < count; partition++)
+            if (!group_find_partition(g, meta.topics[t].name, partition)) unlisted[n++] = partition;
+        if (n)
+            topics[topics_n++] = (struct offset_fetch_request_offset_fetch_request_topics){
+                .name = meta.topics[t].name, .partition_indexes = unlisted, .partition_indexes_n = n};
+    }
+    return topics_n ? ask_offsets(a, g, topics, topics_n) : 0;
+}
+
+/* Gets the leaders of the partitions from the metadata of their topics. */
+static int ask_leaders(struct admin *a, struct group_view *g) {
+    struct metadata_response meta = {0};
+    int status = ask_metadata(a, g, &meta);
     for (int32_t t = 0; !status && t < meta.topics_n; t++)
         for (int32_t k = 0; k < meta.topics[t].partitions_n; k++) {
             struct group_partition *p =

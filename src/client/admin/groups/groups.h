@@ -61,6 +61,9 @@ int group_try_delete_explained(struct admin *a, const char *name, int16_t *code,
 int group_ask_streams(struct admin *a, const char *name, struct group_view *g, bool *other);
 /* Adds the committed offsets. */
 int group_ask_committed(struct admin *a, struct group_view *g);
+/* After group_ask_committed. Adds the partitions that a group without members would begin at 0, because they
+ * were added to its topics. The list of its offsets omits them. */
+int group_ask_unlisted(struct admin *a, struct group_view *g);
 /* Sorts the partitions. group_ask_ends does this, too. */
 void group_sort(struct group_view *g);
 /* Sorts the partitions and gets their leaders, first and last offsets. */

@@ -67,6 +67,7 @@ void group_shard_free(struct group_shard *s) {
     hashmap_free(&s->groups);
     pending_offsets_free(&s->pending);
     group_timer_cancel(s, &s->expire_timer);
+    group_timer_cancel(s, &s->notes_timer);
     consumer_drop_prepared(s);
     modern_timers_free(s);
     hashmap_free(&s->jobs); /* the jobs themselves are dropped when they have run */
@@ -415,6 +416,7 @@ static void due(struct group_shard *s, struct group_timer *t) {
     case TIMER_MEMBER_JOIN:
     case TIMER_MEMBER_SYNC: modern_timer_due(s, t); break;
     case TIMER_EXPIRE: expire_some(s); break;
+    case TIMER_STORE_NOTES: added_store_notes(s); break;
     }
 }
 

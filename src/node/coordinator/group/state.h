@@ -65,7 +65,7 @@ struct group_shard {
     int64_t committed; /* the log is committed up to here; INT64_MAX: all counts as committed */
     struct change *changes, *last_change; /* after that: uncommitted.h */
     struct heap timers;
-    struct group_timer expire_timer;
+    struct group_timer expire_timer, notes_timer;
     struct expiry expiry;
     struct hashmap member_timers;   /* the timers of the members of modern groups; modern.c */
     struct image *image;            /* the newest metadata, a reference; NULL: none yet */

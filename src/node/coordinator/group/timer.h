@@ -17,7 +17,8 @@ enum group_timer_kind {
     TIMER_MEMBER_REBALANCE,
     TIMER_MEMBER_JOIN,
     TIMER_MEMBER_SYNC,
-    TIMER_EXPIRE, /* look for expired offsets; owner: group_shard */
+    TIMER_EXPIRE,      /* look for expired offsets; owner: group_shard */
+    TIMER_STORE_NOTES, /* see offsets/added_partitions.h; owner: group_shard */
 };
 
 struct group_timer {

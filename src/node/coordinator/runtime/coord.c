@@ -194,8 +194,11 @@ static void take_image(struct coord *c, const struct news *m) {
         image_unref(c->image);
         c->image = m->image;
     }
-    for (int32_t i = 0; c->kind->metadata && i < c->cap; i++)
-        if (!passes(c, m, i)) c->kind->metadata(c->partitions[i]->shard, c->image, m->topics, m->added);
+    for (int32_t i = 0; c->kind->metadata && i < c->cap; i++) {
+        if (passes(c, m, i)) continue;
+        c->kind->metadata(c->partitions[i]->shard, c->image, m->topics, m->added);
+        coord_partition_set_due(c->partitions[i]);
+    }
 }
 
 static void on_news(struct mail *mail) {

@@ -214,7 +214,10 @@ static bool choose(struct web_request *q, const struct jvalue *body, const struc
     if (!web_member_text(q, body, "topic", &topic) || !web_member_list(q, body, "topics", &topics) ||
         !web_member_list(q, body, "partitions", &list))
         return false;
-    if (topic.len < 0 && !topics && !offsets) return !list || choose_numbers(q, list, g);
+    if (topic.len < 0 && !topics && !offsets) {
+        if (!kstr_is(g->type, "share") && group_ask_unlisted(&q->admin, g)) return false;
+        return !list || choose_numbers(q, list, g);
+    }
     if (jvalue_count(topics) > TOPICS_MAX || (offsets && (topics || list || topic.len >= 0))) {
         web_refuse(q, 400, 0, "give either offsets, or at most %d topics", TOPICS_MAX);
         return false;

@@ -1,6 +1,7 @@
 #include "node/coordinator/group/offsets/added_partitions.h"
 
 #include "base/assert.h"
+#include "base/vec.h"
 #include "kafka/record/shard_topics.h"
 #include "node/cluster/image/image.h"
 #include "node/coordinator/group/classic/embedded.h"
@@ -9,9 +10,13 @@
 #include "node/coordinator/group/record.h"
 #include "node/coordinator/group/streams/streams.h"
 
+enum { NOT_ASKED = -1 };
+
 struct added_note {
     struct uuid topic_id;
     int32_t first_added;
+    /* For each partition from `first_added` on, the group's epoch when its owner first asked for it. */
+    VEC(int32_t) asked_in;
     int32_t name_len;
     char name[];
 };
@@ -39,6 +44,10 @@ static int32_t first_added(const struct group *g, const struct topic *topic) {
     return note && uuid_equal(&note->topic_id, &topic->id) ? note->first_added : 0;
 }
 
+int32_t added_first_known(const struct group *g, const struct topic *topic) {
+    return g ? first_added(g, topic) : 0;
+}
+
 struct partition_range added_partitions(const struct group_shard *s, const struct group *g,
                                         struct kstr name) {
     const struct topic *topic = find_topic(s->image, name);
@@ -61,7 +70,7 @@ int32_t added_first_for_commit(const struct group_shard *s, const struct group *
     const struct topic *topic = find_topic(s->image, commit->name);
     if (!topic || !uuid_equal(&topic->id, &commit->topic_id)) return 0;
 
-    int32_t first = g ? first_added(g, topic) : 0;
+    int32_t first = added_first_known(g, topic);
     if (first) return first;
 
     bool reads_topic = (g && members_subscribe(g, commit->name)) || commit_completes_topic(g, topic, commit);
@@ -143,25 +152,47 @@ static void count_assigned(struct group_shard *s, const struct group *g, struct 
     if (g->type == GROUP_KIND_STREAMS) count_streams(streams_of(g->modern), counts);
 }
 
-bool added_is_ahead_of_image(struct group_shard *s, const struct group *g, struct assigned_counts *counts,
-                             struct kstr name, int32_t partition) {
-    const struct topic *topic = g->classic ? find_topic(s->image, name) : NULL;
-    if (!topic || partition < topic->partitions_n) return false;
-
+static bool is_assigned(struct group_shard *s, const struct group *g, struct assigned_counts *counts,
+                        struct kstr topic, int32_t partition) {
     if (!counts->is_counted) count_assigned(s, g, &counts->by_topic);
     counts->is_counted = true;
 
-    const int32_t *assigned = hashmap_get(&counts->by_topic, name.s, (size_t)name.len);
+    const int32_t *assigned = hashmap_get(&counts->by_topic, topic.s, (size_t)topic.len);
     return assigned && partition < *assigned;
+}
+
+bool added_is_ahead_of_image(struct group_shard *s, const struct group *g, struct assigned_counts *counts,
+                             struct kstr name, int32_t partition) {
+    const struct topic *topic = g->classic ? find_topic(s->image, name) : NULL;
+    return topic && partition >= topic->partitions_n && is_assigned(s, g, counts, name, partition);
+}
+
+bool added_take_start(struct group_shard *s, const struct group *g, struct assigned_counts *counts,
+                      struct kstr topic, int32_t partition) {
+    struct added_note *note = hashmap_get(&g->added_notes, topic.s, (size_t)topic.len);
+    if (!note || offsets_topic(&g->offsets, topic) || group_is_empty(g)) return true;
+    ASSERT(partition >= note->first_added);
+
+    int32_t index = partition - note->first_added;
+    while (note->asked_in.n <= index) vec_push(&note->asked_in, NOT_ASKED);
+
+    /* Before the partition is assigned, only a monitor asks for it. */
+    int32_t epoch = g->classic ? g->classic->generation : g->modern->epoch;
+    int32_t *asked_in = &note->asked_in.at[index];
+    if (*asked_in == NOT_ASKED && is_assigned(s, g, counts, topic, partition)) *asked_in = epoch;
+    return *asked_in == NOT_ASKED || *asked_in == epoch;
 }
 
 /* ---- notes ---- */
 
 static void forget_note(struct group *g, struct kstr topic) {
-    free(hashmap_del(&g->added_notes, topic.s, (size_t)topic.len));
+    struct added_note *note = hashmap_del(&g->added_notes, topic.s, (size_t)topic.len);
+    if (note) vec_free(&note->asked_in);
+    free(note);
 }
 
-static void note_first_added(struct group *g, const struct topic *topic, int32_t first) {
+static void note_first_added(struct group_shard *s, struct group *g, const struct topic *topic,
+                             int32_t first) {
     ASSERT(first > 0 && !first_added(g, topic)); /* the first growth decides */
     forget_note(g, name_of(topic));
 
@@ -169,11 +200,16 @@ static void note_first_added(struct group *g, const struct topic *topic, int32_t
     *note = (struct added_note){.topic_id = topic->id, .first_added = first, .name_len = topic->name_len};
     memcpy(note->name, topic->name, (size_t)topic->name_len);
     hashmap_put(&g->added_notes, note->name, (size_t)note->name_len, note);
+
+    if (s->is_loaded && offsets_topic(&g->offsets, name_of(topic)))
+        group_timer_set(s, &s->notes_timer, TIMER_STORE_NOTES, s->now.mono);
 }
 
-static bool has_every_offset(const struct group *g, const struct topic *topic) {
+/* A stopped group's subscription is not known. If it has had members, any offset counts. */
+static bool offsets_show_reader(const struct group *g, const struct topic *topic) {
     const struct topic_offsets *of = offsets_topic(&g->offsets, name_of(topic));
-    return of && of->partitions.count >= (size_t)topic->partitions_n;
+    if (!of) return false;
+    return of->partitions.count >= (size_t)topic->partitions_n || (group_is_empty(g) && !group_is_simple(g));
 }
 
 void added_note_growth(struct group_shard *s, const struct image *next, const struct shard_topics *changed) {
@@ -184,14 +220,12 @@ void added_note_growth(struct group_shard *s, const struct image *next, const st
         if (!after || !before->partitions_n || after->partitions_n <= before->partitions_n) continue;
 
         hashmap_each (struct group, g, &s->groups)
-            if ((members_subscribe(g, name) || has_every_offset(g, before)) && !first_added(g, before))
-                note_first_added(g, before, before->partitions_n);
+            if ((members_subscribe(g, name) || offsets_show_reader(g, before)) && !first_added(g, before))
+                note_first_added(s, g, before, before->partitions_n);
     }
 }
 
-void added_note_after_load(struct group_shard *s, struct group *g) {
-    if (!s->image || group_is_empty(g)) return;
-
+static void note_from_assignment(struct group_shard *s, struct group *g) {
     struct hashmap counts;
     count_assigned(s, g, &counts);
 
@@ -203,9 +237,43 @@ void added_note_after_load(struct group_shard *s, struct group *g) {
 
         bool has_grown = topic && assigned > 0 && assigned < topic->partitions_n;
         if (has_grown && members_subscribe(g, name) && !first_added(g, topic))
-            note_first_added(g, topic, assigned);
+            note_first_added(s, g, topic, assigned);
     }
     hashmap_free_with_values(&counts);
+}
+
+void added_note_after_load(struct group_shard *s, struct group *g) {
+    if (s->image && !group_is_empty(g)) note_from_assignment(s, g);
+    if (g->added_notes.count) group_timer_set(s, &s->notes_timer, TIMER_STORE_NOTES, s->now.mono);
+}
+
+/* Writes the topic's newest offset again, unchanged but for the first added partition. An offset with a
+ * pending commit is left alone, since that commit would be overruled. */
+static void store_note(struct group_shard *s, const struct group *g, const struct added_note *note) {
+    struct kstr name = {note->name, note->name_len};
+    const struct topic_offsets *of = offsets_topic(&g->offsets, name);
+    const struct topic *topic = find_topic(s->image, name);
+    if (!of || !topic || !uuid_equal(&topic->id, &note->topic_id)) return;
+    if (of->first_added && uuid_equal(&of->first_added_topic_id, &topic->id)) return;
+
+    const struct committed *newest = NULL;
+    hashmap_each (const struct committed, c, &of->partitions) {
+        bool is_of_topic = uuid_is_zero(&c->topic_id) || uuid_equal(&c->topic_id, &topic->id);
+        if (!is_of_topic || offsets_has_open(&g->offsets, name, c->partition)) continue;
+        if (!newest || c->commit_ms > newest->commit_ms) newest = c;
+    }
+    if (!newest) return;
+
+    struct committed next = *newest;
+    next.topic_id = topic->id;
+    next.first_added = note->first_added;
+    record_offset(s, g->id, name, &next);
+}
+
+void added_store_notes(struct group_shard *s) {
+    s->result->atomic = false;
+    hashmap_each (const struct group, g, &s->groups)
+        hashmap_each (const struct added_note, note, &g->added_notes) store_note(s, g, note);
 }
 
 void added_forget_uncommitted(struct group *g) {
@@ -221,6 +289,7 @@ void added_forget_uncommitted(struct group *g) {
 
 void added_forget_all(struct group *g) {
     uint64_t seed = g->added_notes.seed;
+    hashmap_each (struct added_note, note, &g->added_notes) vec_free(&note->asked_in);
     hashmap_free_with_values(&g->added_notes);
     hashmap_init(&g->added_notes, seed);
 }

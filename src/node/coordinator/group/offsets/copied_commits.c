@@ -31,6 +31,7 @@
 #include "node/cluster/image/links.h"
 #include "node/coordinator/group/classic/classic.h"
 #include "node/coordinator/group/modern.h"
+#include "node/coordinator/group/offsets/added_partitions.h"
 #include "node/coordinator/group/record.h"
 #include "node/coordinator/group/state.h"
 
@@ -119,7 +120,8 @@ static void copy_commit(struct group_shard *s, const struct group_copied_commits
                                       .partition = commit->partition_index,
                                       .leader_epoch = commit->leader_epoch,
                                       .topic_id = topic->id,
-                                      .metadata = commit->metadata});
+                                      .metadata = commit->metadata,
+                                      .first_added = added_first_known(g, topic)});
 }
 
 static const copied_commit *find_at_source(const struct group_copied_commits *q, const copied_commit *limit) {
@@ -151,7 +153,8 @@ static void limit_commit(struct group_shard *s, const struct group_copied_commit
                                 .partition = limit->partition_index,
                                 .leader_epoch = limit->leader_epoch,
                                 .topic_id = topic->id,
-                                .metadata = here->metadata};
+                                .metadata = here->metadata,
+                                .first_added = added_first_known(g, topic)};
 
     const copied_commit *at_source = is_former ? find_at_source(q, limit) : NULL;
     if (at_source && at_source->offset < limited.offset) {

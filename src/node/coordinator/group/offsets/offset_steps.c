@@ -231,6 +231,13 @@ static bool is_unstable(const struct fetch *f, struct kstr topic, int32_t partit
     return q->require_stable && f->all && offsets_has_open(&f->all->offsets, topic, partition);
 }
 
+static bool begins_at_start(struct fetch *f, struct kstr topic, int32_t partition,
+                            struct partition_range added) {
+    if (partition >= added.first && partition < added.end)
+        return added_take_start(f->s, f->g, &f->assigned, topic, partition);
+    return f->g && added_is_ahead_of_image(f->s, f->g, &f->assigned, topic, partition);
+}
+
 static bool fetch_topic(struct fetch *f, const struct offset_fetch_request_offset_fetch_request_topics *t,
                         struct offset_fetch_response_offset_fetch_response_topics *out) {
     const struct topic_offsets *known = f->g ? offsets_topic(&f->g->offsets, t->name) : NULL;
@@ -245,9 +252,7 @@ static bool fetch_topic(struct fetch *f, const struct offset_fetch_request_offse
         const struct committed *c = known ? topic_offsets_get(known, p) : NULL;
         if (c && id_differs(c, &t->topic_id)) c = NULL;
 
-        bool is_added = p >= added.first && p < added.end;
-        if (!c && f->g && (is_added || added_is_ahead_of_image(f->s, f->g, &f->assigned, t->name, p)))
-            c = &start_of_partition;
+        if (!c && begins_at_start(f, t->name, p, added)) c = &start_of_partition;
         if (!fetch_one(f->e, p, c, is_unstable(f, t->name, p), &out->partitions[out->partitions_n]))
             return false;
     }
