@@ -93,8 +93,9 @@ void sharing_letter_read(struct cluster *c, int32_t partition, int64_t offset);
 /* The member has the records for another lock_ms from `asked` on. */
 void sharing_renewed(struct sharing *s, const struct shared_delivery *d);
 /* The members continue in another cluster, or in a log that has lost its tail. The log ends here. Every
- * record may be given out again, and those that are new must be. The manual promises no more for what follows
- * a group's start offset (docs/reference/copies/services.md). That the start offset arrives is not judged here. */
+ * record may be given out again, and those that are new must be. The manual promises no more for what
+ * follows a group's start offset (docs/reference/copies/services.md). That the start offset arrives is not
+ * judged here. */
 void sharing_move(struct sharing *s, int32_t partition, int64_t end);
 /* S1: were all records given to a member, up to the last acknowledged one? S5: have all letters come? */
 bool sharing_is_complete(struct cluster *c);

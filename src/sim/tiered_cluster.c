@@ -22,7 +22,9 @@ static int64_t due_to(const struct replica *r) {
     int64_t limit = log_config(log)->local_retention_bytes;
     struct local_segment first;
     if (limit < 0 || !log_local_segment(log, 0, &first) || first.active) return -1;
-    if (replica_is_mirror(r) && first.end >= log_end_offset(log)) return -1; /* links.md, "Tiered mirrors" */
+
+    /* A mirror keeps the segment with its last record (docs/reference/copies/links.md). */
+    if (replica_is_mirror(r) && first.end >= log_end_offset(log)) return -1;
     return log_size(log) - first.size >= limit ? first.end : -1;
 }
 
@@ -59,7 +61,8 @@ void tiered_cluster_look(struct member *m) {
     struct replicas *replicas = m->node->partitions->replicas;
     if (!m->node->is_broker || !replicas) return;
 
-    /* A rewind deletes segments from the store before all replicas have been cut back (links.md, "Tiered mirrors"). */
+    /* A rewind deletes segments from the store before all replicas have been cut back
+     * (docs/reference/copies/links.md). */
     if (m->cluster->watch.suspended) {
         tiered_cluster_forget(m);
         return;

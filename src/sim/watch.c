@@ -222,7 +222,7 @@ bool watch_contradicts(const struct watch *w, int t, int32_t index, const uint8_
     const struct watch_partition *p = &w->partitions[t][index];
     int64_t offset = batch_base_offset(batch);
     uint64_t known = offset < p->batches.n ? p->batches.at[offset] : 0;
-    if (w->suspended) return false; /* a rewind may have cut it off (links.md, "States") */
+    if (w->suspended) return false; /* a rewind may have cut it off (docs/reference/copies/links.md) */
     return known && known != (hash_bytes(batch, size, 0) | 1) && !may_fill_a_hole(p, batch);
 }
 

@@ -306,7 +306,7 @@ int comparison_take(struct comparison *c, const struct replica *p, const uint8_t
 
     if (c->kind == COMPARES_ALL && has_more_records(log, c->offset, bytes, len)) c->leader_lacks = true;
 
-    /* What either log no longer has needs no confirmation. This one's retention goes on during a comparison. */
+    /* What either log no longer has needs no confirmation. Retention continues during a comparison. */
     if (leader_start > c->agreed) c->agreed = leader_start;
     if (log_local_start_offset(log) > c->agreed) c->agreed = log_local_start_offset(log);
     if (match.agreed > c->agreed) c->agreed = match.agreed;
