@@ -698,12 +698,16 @@ def a_hidden_column_takes_the_place_or_the_name_of_a_key():
     with logical_postgres() as database, ConnectNode() as node:
         for table in stories:
             database.rows(f"create table {table} (id int, code text primary key, pin text); alter table {table} replica identity full")
-        start(node, database, "one", {"column.exclude.list": r".*\.pin,.*\.puk", "column.safe.list": r".*\.b", "snapshot.after.migration": "false"})
+        excluded = "public.moved.pin,public.moved.puk,public.named.pin"
+        start(node, database, "one", {"column.exclude.list": excluded, "column.safe.list": "public.moved.(code|b)"})
+
+        def outcome():
+            return node.records("one.public.moved") or [task["trace"] for task in node.status("one")["tasks"] if task["state"] == "FAILED"]
 
         migrate_unseen(node, database, "moved", stories["moved"])
-        check("sesame" not in str(wait_for(lambda: node.records("one.public.moved") or node.status("one")["tasks"][0]["state"] == "FAILED",
-                                           "a record or a stop", TIMEOUT)), "the hidden value was sent")  # fmt: skip
-        node.change("one", {"message.key.columns": "public.moved:id", "column.safe.list": r".*\.b,public.moved.code"})
+        said = str(wait_for(outcome, "a record or a stop", TIMEOUT))
+        check("sesame" not in said and "pin of public.moved is hidden" in said, said)
+        node.change("one", {"message.key.columns": "public.moved:id"})
         has_no_secret(node, "moved")
 
         migrate_unseen(node, database, "named", stories["named"])
