@@ -137,6 +137,8 @@ ITEMS = {"numeric": "1.5", "numeric(10,2)": "1.25", "numeric(5,-2)": "1200", "mo
          "boolean": "t", "bit(1)": "1", "bit(3)": "101", "varbit": "101", "point": "(1,2)", "smallint": "1", "int": "1", "bigint": "1", "oid": "1",
          "real": "1.5", "float8": "1.5", "text": "a", "bytea": "a", "uuid": "0" * 32, "jsonb": "1", "inet": "1.1.1.1", "mood": "ok",
          "hstore": "a=>b", "circle": "<(1,2),3>", "int4range": "[1,2)"}  # fmt: skip
+PLACEHOLDER_IS_TEXT = {"numeric", "numeric(10,2)", "numeric(5,-2)", "money", "timestamp", "timestamp(3)", "time", "time(3)", "interval", "boolean",
+                       "bit(1)", "point"}  # fmt: skip
 AVRO = {"value.converter": "io.confluent.connect.avro.AvroConverter"}
 FORMATS = {
     "avro": AVRO,
@@ -168,6 +170,10 @@ def large_arrays_of_every_type_that_have_not_changed():
             database.rows("update items set n = n + 1")
             wait_for(lambda name=name: node.wait_running(name) and len(node.records(f"{name}.public.items")) == 2, "the update", TIMEOUT, 0.1)
             wait_equal(node, database)
+            if "plain" in name:
+                after = values_of(node.records(f"{name}.public.items"))[1]["after"]
+                as_text = {kind for i, kind in enumerate(ITEMS) if after[f"c{i}"] == after["long"] == "__debezium_unavailable_value"}
+                equal(as_text, PLACEHOLDER_IS_TEXT, "the arrays whose placeholder is a text")
             stop(node, database, name)
             node.delete("sink")
 

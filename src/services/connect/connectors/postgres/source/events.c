@@ -124,8 +124,12 @@ static int read_value(const struct work *w, int i, struct kstr value, struct con
     const struct cdc_modes *modes = &w->events->settings->modes;
 
     if (value.len >= 0) return cdc_value_read(type, modes, value, w->batch->arena, out);
-    if (value.len == PGOUTPUT_UNCHANGED) return cdc_value_unchanged(type, modes, w->batch->arena, out);
-    return 0;
+    if (value.len != PGOUTPUT_UNCHANGED) return 0;
+
+    /* Protobuf, which empties arrays, has a schema although it loses the names of types. */
+    const struct connect_pipeline *pipeline = &w->events->settings->pipeline;
+    bool must_fit = pipeline->keeps_schemas || pipeline->empties_arrays;
+    return cdc_value_unchanged(type, modes, must_fit, w->batch->arena, out);
 }
 
 /* A large value that an update has not changed is in the old row, if that has the column. */

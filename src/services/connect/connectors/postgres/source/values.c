@@ -525,8 +525,25 @@ static int spell_placeholder(const struct reading *r, struct connect_value *valu
     return rc;
 }
 
-int cdc_value_unchanged(const struct cdc_type *type, const struct cdc_modes *modes, struct arena *arena,
-                        struct connect_value *value) {
+/* Consumers of plain JSON, such as an earlier ottla's sink, know the placeholder of these only as text. */
+static bool prefers_text_placeholder(const struct cdc_type *type, const struct cdc_modes *modes) {
+    switch (type->kind) {
+    case CDC_NUMERIC: return modes->decimal != CDC_DECIMAL_STRING;
+    case CDC_BITS: return type->modifier == 1;
+    case CDC_BOOLEAN:
+    case CDC_MONEY:
+    case CDC_TIME:
+    case CDC_TIMESTAMP:
+    case CDC_INTERVAL:
+    case CDC_POINT: return true;
+    default: return false;
+    }
+}
+
+int cdc_value_unchanged(const struct cdc_type *type, const struct cdc_modes *modes, bool must_fit,
+                        struct arena *arena, struct connect_value *value) {
+    if (!must_fit && prefers_text_placeholder(type, modes)) return OE_RANGE;
+
     const struct reading r = {type, modes, arena};
     if (!type->is_array) return set_scalar_placeholder(&r, value);
 
