@@ -126,10 +126,14 @@ def a_truncate_through_several_partitions_is_refused():
                                       "topic.creation.default.replication.factor": "1"})  # fmt: skip
         create_sink(node, database, "one.public.items", PLAIN_JSON | UPSERT | {"truncate.enabled": "true"})
         wait_equal(node, database)
+        node.wait_trace("sink", "will refuse a TRUNCATE in the topic one.public.items")
 
         database.rows(f"truncate items; {load}")
         check("one.public.items has 3 partitions" in node.wait_failed("sink"), "the refusal")
         equal(len(database.rows("table copy")), 9, "the rows of the copy")
+
+        node.change("sink", {"errors.tolerance": "all"})
+        equal(node.wait_trace("sink", "errors.tolerance has skipped a TRUNCATE")["state"], "RUNNING", "the task that skips it")
 
 
 ITEMS = {"numeric": "1.5", "numeric(10,2)": "1.25", "numeric(5,-2)": "1200", "money": "1.25", "timestamp": "2026-01-02", "timestamp(3)": "2026-01-02",

@@ -40,6 +40,7 @@ struct sink {
     struct pgsink_batch batch;
     struct hashmap spellings;      /* by the names of tables */
     struct hashmap inexact_fields; /* hashes of the topics and fields that have had their warning */
+    struct hashmap counted_topics; /* hashes of those whose partitions were counted for truncate.enabled */
 };
 
 /* How the first change event for a table has spelled its name. */
@@ -171,6 +172,16 @@ static int check_spelling(struct sink *sink, struct connect_error *error) {
                         table->s);
 }
 
+/* Adds the hash to a set. Returns false if it was there already. */
+static bool try_add_hash(struct hashmap *set, uint64_t hash) {
+    if (hashmap_get(set, &hash, sizeof hash)) return false;
+
+    uint64_t *kept = xmalloc(sizeof *kept);
+    *kept = hash;
+    hashmap_put(set, kept, sizeof *kept, kept);
+    return true;
+}
+
 /* A header's value would bypass a transformation that masks its field, so it is not written. */
 static void warn_of_inexact_fields(struct sink *sink, const struct connect_record *record) {
     const struct connect_origin *origin = &record->origin;
@@ -180,10 +191,7 @@ static void warn_of_inexact_fields(struct sink *sink, const struct connect_recor
 
         uint64_t hash =
             hash_bytes(field.s, (size_t)field.len, hash_bytes(origin->topic, strlen(origin->topic), 0));
-        if (hashmap_get(&sink->inexact_fields, &hash, sizeof hash)) continue;
-        uint64_t *kept = xmalloc(sizeof *kept);
-        *kept = hash;
-        hashmap_put(&sink->inexact_fields, kept, sizeof *kept, kept);
+        if (!try_add_hash(&sink->inexact_fields, hash)) continue;
 
         sink->task->task.warn(
             &sink->task->task,
@@ -206,6 +214,25 @@ static int check_truncate(struct sink *sink, const char *topic, struct connect_e
         "came before it. Send the table to a topic with one partition. Or set "
         "truncate.enabled=false, and delete the old rows from %s yourself.",
         topic, partitions, strbuf_str(&sink->change.table));
+}
+
+/* Tells the user before the first truncate stops the task. Without an answer from the cluster there is only no
+ * warning, because check_truncate asks again. */
+static void warn_of_partitions(struct sink *sink, const struct connect_record *records, int n) {
+    struct sink_task *task = sink->task;
+    for (int i = 0; i < n && sink->counted_topics.count < TABLES_KEPT_MAX; i++) {
+        const char *topic = records[i].origin.topic;
+        if (!try_add_hash(&sink->counted_topics, hash_bytes(topic, strlen(topic), 0))) continue;
+
+        int partitions;
+        struct connect_error ignored;
+        if (task->count_partitions(task, topic, &partitions, &ignored) || partitions == 1) continue;
+        task->task.warn(
+            &task->task,
+            "The sink will refuse a TRUNCATE in the topic %s, which has %d partitions. Send the table "
+            "to a topic with one partition, or set truncate.enabled=false.",
+            topic, partitions);
+    }
 }
 
 /* After an error, *is_intact says whether the records before this one can still be committed. */
@@ -307,6 +334,23 @@ static int handle_missing_row(struct sink *sink, const struct connect_record *re
     return rc;
 }
 
+static int refuse_record(struct sink *sink, const struct connect_record *record,
+                         struct connect_error *error) {
+    struct sink_task *task = sink->task;
+    struct connect_error ignored;
+    bool is_truncate = !pgsink_change_read(&sink->change, &sink->settings, record, &ignored) &&
+                       sink->change.action == PGSINK_TRUNCATE;
+
+    int rc = task->refuse(task, record, error);
+    if (!rc && is_truncate)
+        task->task.warn(
+            &task->task,
+            "The table %s keeps its old rows, because errors.tolerance has skipped a TRUNCATE that "
+            "could not be applied. Delete those rows yourself.",
+            strbuf_str(&sink->change.table));
+    return rc;
+}
+
 /* The transaction of `taken` records from `first` on has failed with rc. 0: try again. */
 static int recover(struct sink *sink, struct progress *progress, const struct connect_record *first,
                    int taken, int rc, struct connect_error *error) {
@@ -336,13 +380,14 @@ static int recover(struct sink *sink, struct progress *progress, const struct co
     task->resume(task);
     *progress = (struct progress){.done = progress->done + 1, .window = 1};
     if (rc == OE_NOTFOUND) return handle_missing_row(sink, first, error);
-    return sink->task->refuse(sink->task, first, error);
+    return refuse_record(sink, first, error);
 }
 
 static int sink_put(void *instance, const struct connect_record *records, int n,
                     struct connect_error *error) {
     struct sink *sink = instance;
     struct progress progress = {.window = n};
+    if (sink->settings.applies_truncates) warn_of_partitions(sink, records, n);
 
     while (progress.done < n) {
         const struct connect_record *first = &records[progress.done];
@@ -375,6 +420,7 @@ static void sink_stop(void *instance) {
     pgsink_tables_forget(&sink->tables);
     hashmap_free_with_values(&sink->spellings);
     hashmap_free_with_values(&sink->inexact_fields);
+    hashmap_free_with_values(&sink->counted_topics);
     pgsink_settings_free(&sink->settings);
     free(sink);
 }
@@ -387,6 +433,7 @@ static int sink_start(struct sink_task *task, const struct connect_config *confi
     pgsink_tables_init(&sink->tables, seed);
     hashmap_init(&sink->spellings, seed);
     hashmap_init(&sink->inexact_fields, seed);
+    hashmap_init(&sink->counted_topics, seed);
     pgsink_change_init(&sink->change);
     pgsink_change_init(&sink->later);
     pgsink_batch_init(&sink->batch, &sink->db, &sink->settings, seed);
