@@ -117,6 +117,63 @@ def plain_json_for_columns_with_another_scale_or_precision():
             node.wait_trace("sink", f"what the numbers for the column {column} of")
 
 
+UNWRAP = {"transforms": "unwrap", "transforms.unwrap.type": "io.debezium.transforms.ExtractNewRecordState"}
+REPLACE = {"transforms": "replace", "transforms.replace.type": "org.apache.kafka.connect.transforms.ReplaceField$Value"}
+
+
+@case(seconds=600, needs=())
+def a_converted_field_wins_over_the_header_with_its_unit():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table items (id int primary key, price numeric(10,2), at timestamp(3));"
+                      "create table copy (id int primary key, price numeric(12,4), at timestamp);"
+                      "insert into items values (1, 12999.99, '2026-03-04 05:06:07.089')")  # fmt: skip
+        start(node, database, "one", {"table.include.list": "public.items"})
+        [record] = node.wait_records("one.public.items", 1)
+        equal(record["headers"]["__ottla.unit.price"], "scale=2 digits=7", "the header, which must not give the value away")
+
+        # As base64, "1300" has seven digits too. The other price has the copy's scale.
+        for mode, price, expected in ("string", "1300", "1300.0000"), ("precise", "B7+kHA==", "12999.9900"):
+            value = json.dumps({"id": 1, "price": price, "at": 1772600767089000})
+            node.produce(mode, [json.dumps({"value": value, "headers": record["headers"]})], "-f", "json")
+            create_sink(node, database, mode, {"decimal.handling.mode": mode})
+            wait_for(lambda: node.wait_running("sink") and database.rows("table copy"), "the row", TIMEOUT, 0.1)
+            equal(database.rows("delete from copy returning price, at"), [[expected, "2026-03-04 05:06:07.089"]], f"the row for {mode}")
+            node.delete("sink")
+
+        node.produce("unknown", [json.dumps({"value": '{"id": 1, "price": "1300"}', "headers": record["headers"]})], "-f", "json")
+        create_sink(node, database, "unknown")
+        check("may be base64 or not" in node.wait_failed("sink"), "the refusal of a string that may be either")
+
+
+@case(seconds=600, needs=())
+def a_flat_record_without_its_unit_gets_a_warning():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table items (id int primary key, at timestamp(3), note text); create table copy (id int primary key, at timestamp);"
+                      "insert into items values (1, '2026-03-04 05:06:07.089')")  # fmt: skip
+        start(node, database, "one", {"table.include.list": "public.items", **UNWRAP})
+        create_sink(node, database, "one.public.items", REPLACE | {"transforms.replace.exclude": "note"})
+        node.wait_trace("sink", "what the numbers for the column at of")
+
+
+@case(seconds=600, needs=())
+def units_for_columns_of_money_and_text():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table items (id int primary key, cash money, fee numeric(10,4), price numeric(10,2), at timestamp(3));"
+                      "create table copy (id int primary key, cash numeric(12,4), fee money, price text, at text);"
+                      "insert into items values (1, '12.50', 1.25, 1299.99, '2026-03-04')")  # fmt: skip
+        start(node, database, "one", {"table.include.list": "public.items"})
+        create_sink(node, database, "one.public.items")
+        wait_equal(node, database, columns="cash::numeric::float, fee::numeric::float")
+        for column in ("price", "at"):
+            node.wait_trace("sink", f"The column {column} of public.copy gets a decimal as base64, or a time as a count")
+
+        stop(node, database, "one")
+        node.change("one", {"extended.headers.enabled": "false"})
+        node.resume("one")
+        database.rows("insert into items (id, fee) values (2, 1.25)")
+        node.wait_trace("sink", "what the numbers for the column fee of")
+
+
 @case(seconds=600, needs=())
 def a_truncate_through_several_partitions_is_refused():
     with logical_postgres() as database, ConnectNode() as node:

@@ -8,6 +8,7 @@
 
 #include "base/base64.h"
 #include "base/crc32c.h"
+#include "base/number.h"
 #include "services/connect/data/decimal.h"
 #include "services/connect/data/json.h"
 #include "services/connect/data/value.h"
@@ -86,4 +87,86 @@ struct kstr postgres_exact_read(struct kstr header, const struct connect_value *
     char sum[CHECKSUM_STRIDE + 1];
     snprintf(sum, sizeof sum, " %08x", sum_value(field, NULL));
     return memmem(exact.s + exact.len, (size_t)(header.len - exact.len), sum, strlen(sum)) ? exact : KSTR("");
+}
+
+/* ---- units ---- */
+
+/* Base64 such as "1300" is also a number's text. It counts as this many digits more, so that a field that a
+ * program has turned into text never matches a header that was written for ordinary base64. */
+enum { AMBIGUOUS_DIGITS = 1000000 };
+
+static int64_t count_integer_digits(int64_t number) {
+    int64_t digits = 1;
+    while (number /= 10) digits++;
+    return digits;
+}
+
+static int64_t count_unscaled_digits(struct kstr bytes) {
+    if (bytes.len <= 0) return 0;
+    if (bytes.len <= 8) {
+        uint64_t bits = bytes.s[0] & 0x80 ? UINT64_MAX : 0;
+        for (int32_t i = 0; i < bytes.len; i++) bits = bits << 8 | (uint8_t)bytes.s[i];
+        return count_integer_digits((int64_t)bits);
+    }
+
+    struct strbuf text = {.limit = CONNECT_TEXT_MAX};
+    int64_t digits = connect_decimal_print(bytes, 0, &text) ? 0 : (int64_t)text.len - (text.s[0] == '-');
+    strbuf_free(&text);
+    return digits;
+}
+
+static int64_t count_decimal_digits(struct kstr bytes) {
+    int64_t digits = count_unscaled_digits(bytes);
+
+    /* Base64 begins with a digit or a plus only from this byte on. A number's text has no padding. */
+    if (bytes.len <= 0 || (uint8_t)bytes.s[0] < 0xd0 || bytes.len % 3) return digits;
+
+    struct strbuf text = {.limit = CONNECT_TEXT_MAX};
+    base64_add(&text, bytes.s, (size_t)bytes.len);
+    if (strspn(strbuf_str(&text), "0123456789+eE") == text.len) digits += AMBIGUOUS_DIGITS;
+    strbuf_free(&text);
+    return digits;
+}
+
+/* A decimal has the same count as bytes and as their base64. An array has the sum of its items. */
+static int64_t count_digits(const struct connect_value *value) {
+    if (connect_type_is_integer(value->type)) return count_integer_digits(value->integer);
+    if (value->type == CONNECT_BYTES) return count_decimal_digits(value->text);
+
+    int64_t digits = 0;
+    for (int32_t i = 0; value->type == CONNECT_ARRAY && i < value->n; i++)
+        digits += count_digits(&value->items[i]);
+    if (value->type != CONNECT_STRING) return digits;
+
+    struct strbuf bytes = {.limit = CONNECT_TEXT_MAX};
+    if (!base64_decode(value->text.s, (size_t)value->text.len, &bytes))
+        digits = count_decimal_digits((struct kstr){bytes.s, (int32_t)bytes.len});
+    strbuf_free(&bytes);
+    return digits;
+}
+
+/* This runs for each decimal and time of each record, so it avoids printf. */
+struct kstr postgres_unit_write(struct kstr unit, const struct connect_value *field, struct arena *arena) {
+    const struct kstr mark = KSTR(POSTGRES_UNIT_DIGITS);
+    int64_t digits = count_digits(field);
+    int32_t len = unit.len + mark.len + (int32_t)count_integer_digits(digits);
+    char *text = arena_alloc(arena, (size_t)len);
+    if (!text) return KSTR_NULL;
+
+    memcpy(text, unit.s, (size_t)unit.len);
+    memcpy(text + unit.len, mark.s, (size_t)mark.len);
+    for (int32_t at = len; at > unit.len + mark.len; digits /= 10) text[--at] = (char)('0' + digits % 10);
+    return (struct kstr){text, len};
+}
+
+struct kstr postgres_unit_read(struct kstr header, const struct connect_value *field) {
+    const struct kstr mark = KSTR(POSTGRES_UNIT_DIGITS);
+    const char *end = header.len > 0 ? memmem(header.s, (size_t)header.len, mark.s, (size_t)mark.len) : NULL;
+    if (!end) return KSTR("");
+
+    struct kstr unit = {header.s, (int32_t)(end - header.s)};
+    int64_t digits;
+    if (number_parse((struct kstr){end + mark.len, header.len - unit.len - mark.len}, 0, INT64_MAX, &digits))
+        return KSTR("");
+    return digits == count_digits(field) ? unit : KSTR("");
 }

@@ -25,9 +25,19 @@
 #define POSTGRES_EXACT_NULL "none"
 
 /* Without a schema, nothing says what the number of a decimal or a time counts. A header with this prefix and
- * the field's name then does: "scale=2", "date", "time-ms", "time-us", "timestamp-ms" or "timestamp-us". */
+ * the field's name then does: "scale=2", "date", "time-ms", "time-us", "timestamp-ms" or "timestamp-us".
+ *
+ * A program may convert the field to another unit and keep the headers. That changes the number of its digits,
+ * so the header ends with that number, as in "scale=2 digits=6". A checksum would give the value away if the
+ * program masks or drops the field. */
 #define POSTGRES_UNIT_HEADER "__ottla.unit."
 #define POSTGRES_UNIT_SCALE "scale="
+#define POSTGRES_UNIT_DIGITS " digits="
+
+/* The header's value, or null if the arena is full. Pure. */
+struct kstr postgres_unit_write(struct kstr unit, const struct connect_value *field, struct arena *arena);
+/* The header's unit. Empty: it was written for a value of another size or form. Pure. */
+struct kstr postgres_unit_read(struct kstr header, const struct connect_value *field);
 
 /* The header's value, or NULL if the arena is full. `text` is null for null. `scale` is NULL unless the field
  * has decimals of a fixed scale. Pure. */

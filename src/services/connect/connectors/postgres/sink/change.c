@@ -195,8 +195,10 @@ static int add_field(const struct reading *reading, struct kstr name, struct con
     if (reading->has_exact_values && !is_key)
         exact = find_hint(reading->record, KSTR(POSTGRES_EXACT_HEADER), name);
     struct pgsink_unit unit = {0};
-    if (reading->has_units && (!is_key || reading->settings->follows_key_hints))
-        unit = pgsink_unit_read(find_hint(reading->record, KSTR(POSTGRES_UNIT_HEADER), name));
+    if (reading->has_units && (!is_key || reading->settings->follows_key_hints)) {
+        struct kstr header = find_hint(reading->record, KSTR(POSTGRES_UNIT_HEADER), name);
+        unit = pgsink_unit_read(postgres_unit_read(header, &data.value));
+    }
 
     /* Debezium adds this where it has had to change a name, if it is told to propagate columns' types. */
     const char *source_name = connect_schema_parameter(data.schema, "__debezium.source.column.name");

@@ -191,10 +191,9 @@ static int print_integer(const struct pgsink_printer *printer, const struct pgsi
     enum pgsink_kind kind = logical ? logical->kind : printer->type.kind;
     int decimals = logical ? logical->decimals : plain_decimals(printer);
 
-    /* An application's own record has what its column needs. A change event has what its source had. */
+    /* A flat record may be a change event too, which has what its source's column had. */
     bool has_two_units = kind == PGSINK_TIME || kind == PGSINK_TIMESTAMP || kind == PGSINK_TIMESTAMPTZ;
-    if (!logical && has_two_units && printer->is_envelope && !printer->encoding->has_times_in_ms)
-        *printer->has_assumed_unit = true;
+    if (!logical && has_two_units && !printer->encoding->has_times_in_ms) *printer->has_assumed_unit = true;
 
     /* Such a number is from a timestamp in microseconds, perhaps from before the column got its zone. */
     bool is_after_9999 = number >= YEAR_10000_MS && number < TIMESTAMP_INFINITY;
@@ -402,7 +401,7 @@ static int print_numeric_string(const struct pgsink_printer *printer, const stru
                                    "it is, or else to string");
     }
 
-    if (type->kind == PGSINK_NUMERIC) *printer->has_assumed_unit = true;
+    *printer->has_assumed_unit = true;
     return print_base64_decimal(printer, text, scale);
 }
 
@@ -485,8 +484,8 @@ static int print_point(const struct pgsink_printer *printer, const struct connec
 static int print_string(const struct pgsink_printer *printer, const struct connect_data *data) {
     struct kstr text = data->value.text;
     bool is_for_number = printer->type.kind >= PGSINK_INTEGER && printer->type.kind <= PGSINK_MONEY;
-    if (printer->unit.has_scale && is_for_number && !data->schema && may_be_base64(text) &&
-        !special_number(text))
+    bool is_text = data->schema || printer->encoding->decimals == PGSINK_DECIMALS_TEXT;
+    if (printer->unit.has_scale && is_for_number && !is_text && may_be_base64(text) && !special_number(text))
         return print_base64_decimal(printer, text, printer->unit.scale);
 
     switch (printer->type.kind) {

@@ -1,8 +1,9 @@
-/* Beside the findings of inspection.h, these report two conversions that are too usual to stop the sink:
+/* Beside the findings of inspection.h, these report three conversions that are too usual to stop the sink:
  *
  * 1. A time loses its nanoseconds, for which PostgreSQL has no type.
  * 2. Plain JSON has another kind of value than the one from which the sink has guessed the column's type. So
- *    "30" becomes 30, or 0 becomes false. If the sink makes no columns, the user has chosen that type. */
+ *    "30" becomes 30, or 0 becomes false. If the sink makes no columns, the user has chosen that type.
+ * 3. A column for text gets a decimal as base64, or a time as a count. Decoding them would change its keys. */
 #include "services/connect/connectors/postgres/sink/warnings.h"
 
 #include <ctype.h>
@@ -51,6 +52,16 @@ static bool has_other_kind(const struct pgsink_column *column, const struct pgsi
     }
 }
 
+/* Does only the field's header say that it is a decimal or a time? */
+static bool is_encoded(const struct pgsink_field *field) {
+    const struct connect_value *value = &field->data.value;
+    if (field->data.schema && (pgsink_logical_of(field->data.schema) || field->data.schema->has_times))
+        return false;
+    if (value->type == CONNECT_ARRAY && value->n) value = value->items;
+    return field->unit.has_scale ? value->type == CONNECT_STRING
+                                 : field->unit.time && connect_type_is_integer(value->type);
+}
+
 void pgsink_warn_of_conversions(struct connect_task *task, const struct pgsink_settings *settings,
                                 struct pgsink_table *table, const struct pgsink_change *change) {
     const struct connect_origin *origin = &change->record->origin;
@@ -60,7 +71,7 @@ void pgsink_warn_of_conversions(struct connect_task *task, const struct pgsink_s
         const struct pgsink_field *field = &change->fields.at[i];
         const struct connect_data *data = &field->data;
         bool is_guessed = guesses_types && !data->schema && data->value.type != CONNECT_NULL;
-        if (!is_guessed && !has_nanoseconds(data)) continue;
+        if (!is_guessed && !is_encoded(field) && !has_nanoseconds(data)) continue;
 
         const struct pgsink_column *column = pgsink_table_column(table, pgsink_name_text(&field->column));
         if (!column || column->has_warning) continue;
@@ -70,6 +81,9 @@ void pgsink_warn_of_conversions(struct connect_task *task, const struct pgsink_s
             what = "gets JSON values of another type, which PostgreSQL converts if it can";
         else if (holds_times(column) && has_nanoseconds(data))
             what = "holds only microseconds, so times lose their nanoseconds";
+        else if (column->type.kind == PGSINK_OTHER && is_encoded(field))
+            what = "gets a decimal as base64, or a time as a count, because it has neither type. Give it the "
+                   "source's type, or use schemas";
         if (!what) continue;
 
         table->columns[column - table->columns].has_warning = true;

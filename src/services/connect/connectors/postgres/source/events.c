@@ -507,11 +507,12 @@ static int add_event(const struct work *w, char operation) {
         .headers = w->events->context,
         .headers_n = settings->sends_context ? CDC_CONTEXT_HEADERS : 0,
     };
-    int rc = make_key(w, operation == 'd' ? w->old_values : w->new_values, &record.key);
+    const struct connect_value *values = operation == 'd' ? w->old_values : w->new_values;
+    int rc = make_key(w, values, &record.key);
     if (!rc) rc = make_envelope(w, operation, &record.value);
     if (!rc && operation != w->change->operation) rc = add_key_header(w, operation, &record);
-    if (!rc && w->table->units_n && operation != 't')
-        rc = cdc_add_unit_headers(w->table, w->batch->arena, &record);
+    if (!rc && w->table->units_n && values)
+        rc = cdc_add_unit_headers(w->table, values, w->batch->arena, &record);
     if (!rc && w->table->may_be_inexact && w->new_values && operation != 'd')
         rc = add_exact_headers(w, &record);
     if (!rc && w->new_values && operation != 'd') rc = add_placeholder_header(w, &record);

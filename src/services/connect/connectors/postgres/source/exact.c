@@ -44,6 +44,10 @@ bool cdc_column_choose_unit(struct cdc_column *column, const struct cdc_settings
         if (settings->modes.decimal != CDC_DECIMAL_PRECISE || type->modifier < 0) return true;
         unit = arena_printf(arena, POSTGRES_UNIT_SCALE "%d", cdc_numeric_scale(type->modifier));
         break;
+    case CDC_MONEY:
+        if (settings->modes.decimal != CDC_DECIMAL_PRECISE) return true;
+        unit = arena_printf(arena, POSTGRES_UNIT_SCALE "%d", settings->modes.money_digits);
+        break;
     default: return true;
     }
 
@@ -52,7 +56,8 @@ bool cdc_column_choose_unit(struct cdc_column *column, const struct cdc_settings
     return column->unit_header.s && unit;
 }
 
-int cdc_add_unit_headers(const struct cdc_table *table, struct arena *arena, struct connect_record *record) {
+int cdc_add_unit_headers(const struct cdc_table *table, const struct connect_value *values,
+                         struct arena *arena, struct connect_record *record) {
     struct connect_header *headers =
         arena_calloc(arena, (size_t)(record->headers_n + table->units_n), sizeof *headers);
     if (!headers) return OE_LIMIT;
@@ -63,9 +68,13 @@ int cdc_add_unit_headers(const struct cdc_table *table, struct arena *arena, str
     const struct connect_schema *string = connect_schema_plain(CONNECT_STRING, false);
     for (int i = 0; i < table->columns_n; i++) {
         const struct cdc_column *column = &table->columns[i];
-        if (column->unit.len > 0 && column->type.kind != CDC_TEXT)
-            headers[record->headers_n++] =
-                (struct connect_header){column->unit_header, {string, connect_string(column->unit)}};
+        if (column->unit.len <= 0 || column->type.kind == CDC_TEXT || values[i].type == CONNECT_NULL)
+            continue;
+
+        struct kstr text = postgres_unit_write(column->unit, &values[i], arena);
+        if (!text.s) return OE_LIMIT;
+        headers[record->headers_n++] =
+            (struct connect_header){column->unit_header, {string, connect_string(text)}};
     }
     return 0;
 }

@@ -17,7 +17,8 @@ int cdc_add_exact_header(const struct cdc_events *events, const struct cdc_table
 /* Sets the column's unit, if a sink may need it. It needs the column's field. false: the arena is full. */
 bool cdc_column_choose_unit(struct cdc_column *column, const struct cdc_settings *settings,
                             struct arena *arena);
-/* 0, or OE_LIMIT if the arena is full. */
-int cdc_add_unit_headers(const struct cdc_table *table, struct arena *arena, struct connect_record *record);
+/* `values` has one for each column. 0, or OE_LIMIT if the arena is full. */
+int cdc_add_unit_headers(const struct cdc_table *table, const struct connect_value *values,
+                         struct arena *arena, struct connect_record *record);
 
 #endif
