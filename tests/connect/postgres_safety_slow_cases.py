@@ -448,8 +448,6 @@ def patterns_for_a_root_cover_its_partitions():
         database.rows("update cards_x set pin = 'q'; drop table cards_x; update cards_1 set pin = 'sesame!'; drop table cards_1")
         database.rows(f"alter table cards rename pin to code; {partition(4)}; drop table cards_4; alter table cards rename code to pin")
         node.resume("one")
-        node.wait_trace("one", "public.cards_1.id.")
-        node.change("one", {"column.safe.list": r"public\.cards_.*\.id"})
         expect_stop(node, "cards_4")
         node.change("one", {"column.exclude.list": "public.cards.pin,public.cards.code"})
         equal(first_row(node, "cards_4"), {"id": 4, "mail": "***"}, "the row with the renamed column")
@@ -457,6 +455,8 @@ def patterns_for_a_root_cover_its_partitions():
         equal(values_of(node.wait_records("one.public.cards_x", 2))[1]["after"], {"id": 1, "pin": "q"}, "the row of another known, dropped table")
 
         database.rows(f"{partition(5)}; drop table cards")
+        expect_stop(node, "cards_5", "id")
+        node.change("one", {"column.safe.list": "public.cards_5.id"})
         equal(first_row(node, "cards_5"), {"id": 5, "mail": "***"}, "the row of a partition that went with its root")
 
 
@@ -816,6 +816,83 @@ def a_parent_that_joins_the_lists_has_sent_no_keys():
         database.rows("insert into visits values ('sesame')")
         check("mail of public.visits is hidden" in node.wait_failed("one"), "the task's trace")
         equal(node.records("one.public.visits"), [], "the records")
+
+
+@case(seconds=600, needs=())
+def a_key_that_is_new_when_the_first_column_is_hidden():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table cards (id int primary key, pin text); create table people (mail text primary key, id int)")
+        start(node, database, "one")
+        database.rows("insert into cards values (1); insert into people values ('a')")
+        node.wait_records("one.public.people", 1)
+
+        stop(node, database, "one")
+        node.change("one", {"column.exclude.list": "public.cards.pin,public.people.mail", "message.key.columns": "public.cards:id,pin"})
+        node.resume("one")
+        database.rows("insert into people values ('b')")
+        node.wait_records("one.public.people", 2)
+        database.rows("insert into cards values (2, 'sesame')")
+        check("pin of public.cards is hidden" in node.wait_failed("one"), "the task's trace")
+        has_no_secret(node, "cards")
+
+
+@case(seconds=600, needs=())
+def a_pattern_for_a_partition_that_is_sent_as_its_root():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table cards (id int primary key, pin text) partition by list (id); create table rest partition of cards default")
+        database.rows("insert into cards values (1, 'sesame')")
+        settings = {"column.exclude.list": "public.rest.pin", "publish.via.partition.root": "true"}
+        problems = str(node.problems(config_of(database, "one", settings)))
+        check("public.rest.pin is sent as public.cards.pin" in problems, f"the refusal of a new connector: {problems}")
+        start(node, database, "one", settings | {"column.exclude.list": "public.rest.pin,public.cards.pin"})
+        equal(first_row(node, "cards"), {"id": 1}, "the row")
+
+        database.rows("insert into cards values (2)")
+        node.wait_records("one.public.cards", 2)
+        node.change("one", {"column.exclude.list": "public.rest.pin"})
+        equal(node.wait_trace("one", "is sent as public.cards.pin")["state"], "RUNNING", "the task that has begun")
+
+
+@case(seconds=600, needs=())
+def a_new_column_beside_a_pattern_that_has_none():
+    filled = "alter table {t} add puk text default 'sesame'"
+    stories = {"granted": [filled, "alter table {t} rename puk to code", "grant select, update (code) on {t} to public"],
+               "filled": [filled + "; alter table {t} rename puk to code"]}  # fmt: skip
+    with logical_postgres() as database, ConnectNode() as node:
+        for table in (*stories, "plain"):
+            database.rows(CREATE.format(t=table))
+        database.rows("create table whole (id int primary key, pin text, puk text); create table open (id int primary key)")
+        start(node, database, "one", {"column.exclude.list": r".*\.pin,.*\.puk", "snapshot.after.migration": "false"})
+        trace = node.wait_trace("one", "This concerns: public.filled, public.granted, public.plain")["trace"]
+        check("public.whole" not in trace and "public.open" not in trace, f"a table that needs no proof: {trace}")
+
+        database.rows("alter table plain add done boolean not null default false; insert into plain values (1)")
+        equal(first_row(node, "plain"), {"id": 1, "done": False}, "the row with a column that has a constant default")
+
+        for table, statements in stories.items():
+            migrate_unseen(node, database, table, [*statements, "insert into {t} values (1)"])
+            stop_and_exclude(node, table)
+            has_no_secret(node, table)
+
+
+@case(seconds=600, needs=())
+def a_partition_is_dropped_before_its_changes_are_read():
+    detach = "alter table cards detach partition {t}; alter table {t} rename pin to "
+    stories = {"plain": ("", None), "renamed": (detach + "code", "code"),
+               "swapped": (detach + "x; alter table {t} rename note to pin; alter table {t} rename x to note", "note")}  # fmt: skip
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table cards (id int primary key, pin text, note text) partition by list (id)")
+        for number, table in enumerate(stories):
+            database.rows(f"create table {table} partition of cards for values in ({number})")
+        start(node, database, "one", {"column.exclude.list": "public.cards.pin", "snapshot.after.migration": "false"})
+
+        for number, (table, (migration, exposed)) in enumerate(stories.items()):
+            migrate_unseen(node, database, table, [f"{migration}; insert into {{t}} values ({number}, 'sesame')", "drop table {t}"])
+            if exposed:
+                trace = node.wait_trace("one", f"under the name public.{table}.")["trace"]
+                check(exposed in trace and not node.records(f"one.public.{table}"), f"the stop at {table}: {trace}")
+                node.change("one", {"column.exclude.list": f"public.cards.pin,public.{table}.{exposed}", "column.safe.list": f"public.{table}.*"})
+            has_no_secret(node, table)
 
 
 @case(seconds=600, needs=())

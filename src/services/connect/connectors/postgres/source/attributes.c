@@ -12,18 +12,27 @@
 #define IS_AS_OLD_AS_DEFAULT_SQL                                                                             \
     "(a.xmin = d.xmin AND a.cmin::text::bigint <= d.cmin::text::bigint + a.atthasmissing::int)"
 
+/* ADD COLUMN with a constant default writes the table, the default and the attribute in three successive
+ * commands. Releases before May 2025 take two, so there the third may be a rename. */
+#define IS_ADDED_WITH_CONSTANT_SQL                                                                           \
+    "(a.atthasmissing AND a.xmin = d.xmin AND d.cmin::text::bigint = c.cmin::text::bigint + 1"               \
+    " AND a.cmin::text::bigint = d.cmin::text::bigint + 1 AND current_setting('server_version_num')::int"    \
+    " <@ ANY (ARRAY[int4range(140018, 150000), '[150013,160000)', '[160009,170000)', '[170005,)']))"
+
 /* The enum cdc_past of the attribute `a`. A row of the catalog has the transaction (xmin) and the command
  * (cmin) that wrote it last. A rename writes only the attribute's row, so we compare that with other rows:
  *
  * - `birth` is a system column, which only CREATE TABLE writes. Its next command writes the defaults, and
  *   their columns again. Later commands in the same transaction may have renamed a column.
- * - `c` is the table's row, which each ADD COLUMN writes.
+ * - `c` is the table's row, which each ADD COLUMN writes. One GRANT or ALTER OWNER can write it along with a
+ *   column's row too, but only if that column has rights of its own.
  * - `d` is the column's default. If that has filled the older rows, it was written along with the column. */
 #define PAST_SQL                                                                                             \
     "CASE WHEN a.attisdropped THEN 3"                                                                        \
     " WHEN a.xmin = birth.xmin AND (a.cmin = birth.cmin OR (a.xmin = d.xmin AND a.cmin = d.cmin"             \
     "  AND d.cmin::text::bigint = birth.cmin::text::bigint + 1)) THEN 0"                                     \
-    " WHEN a.attnum = c.relnatts AND a.xmin = c.xmin AND a.cmin = c.cmin THEN 1"                             \
+    " WHEN a.attnum = c.relnatts AND a.xmin = c.xmin AND a.attacl IS NULL"                                   \
+    "  AND (a.cmin = c.cmin OR " IS_ADDED_WITH_CONSTANT_SQL ") THEN 1"                                       \
     " WHEN CASE WHEN " IS_AS_OLD_AS_DEFAULT_SQL " THEN false"                                                \
     "  WHEN d.xmin = birth.xmin AND a.xmin = birth.xmin"                                                     \
     "   AND d.cmin::text::bigint <= birth.cmin::text::bigint + 1 THEN false"                                 \
@@ -211,6 +220,11 @@ static bool find_attributes(const struct cdc_attributes *attributes, int at, int
     return place == end;
 }
 
+bool cdc_attributes_may_have_had_columns(const struct cdc_attributes *attributes,
+                                         const struct cdc_table *table) {
+    return find_attributes(attributes, 0, attributes->n, table, 0, table->columns_n);
+}
+
 bool cdc_attributes_may_be(const struct cdc_attributes *attributes, const struct cdc_table *table, int place,
                            int64_t number) {
     ASSERT(place < table->columns_n);
@@ -242,9 +256,8 @@ int cdc_attributes_read(struct postgres *db, const char *slot, const struct cdc_
 
     settle_attributes(attributes, table->id, seen, table->change_lsn);
     if (table->is_catalog_behind) attributes->is_dropped = false; /* it may just not be visible yet */
-    attributes->are_unknown =
-        attributes->is_dropped || table->is_catalog_behind ||
-        (table->change_lsn && !find_attributes(attributes, 0, attributes->n, table, 0, table->columns_n));
+    attributes->are_unknown = attributes->is_dropped || table->is_catalog_behind ||
+                              (table->change_lsn && !cdc_attributes_may_have_had_columns(attributes, table));
     if (attributes->are_unknown) cdc_attributes_free(attributes);
     return 0;
 }

@@ -61,6 +61,9 @@ bool cdc_attributes_may_have_had_name(const struct cdc_attributes *attributes, i
 /* May the table's column with this index have this number? */
 bool cdc_attributes_may_be(const struct cdc_attributes *attributes, const struct cdc_table *table, int place,
                            int64_t number);
+/* May the table's columns all have been among these attributes, in their order? */
+bool cdc_attributes_may_have_had_columns(const struct cdc_attributes *attributes,
+                                         const struct cdc_table *table);
 /* The only number that this column can have, or 0. */
 int cdc_attributes_prove_number(const struct cdc_attributes *attributes, const struct cdc_table *table,
                                 int place);

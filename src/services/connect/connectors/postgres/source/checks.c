@@ -361,6 +361,69 @@ static int check_generated_copies(const struct cdc_check *check, struct cdc_tabl
     return 0;
 }
 
+/* A column of the root that is sent, and that the settings hide under the partition's name; or NULL. */
+static const struct cdc_column *find_exposed_column(const struct cdc_settings *settings,
+                                                    const struct cdc_table *root, const char *schema,
+                                                    const char *partition) {
+    for (int i = 0; i < root->columns_n; i++) {
+        const struct cdc_column *column = &root->columns[i];
+        if (cdc_protection_of_name(settings, schema, partition, column->name) == CDC_HIDDEN &&
+            cdc_protection_in_table(root, settings, column->name) != CDC_HIDDEN && column->is_in_value &&
+            !cdc_table_matches(root, &settings->safe_columns, column->name))
+            return column;
+    }
+    return NULL;
+}
+
+/* With publish_via_partition_root a change does not name its partition, so a pattern for that hides nothing. */
+static int check_partition_patterns(const struct cdc_check *check, const struct cdc_table *root,
+                                    struct connect_error *error) {
+    struct postgres *db = check->db;
+    struct pg_result *result;
+    int rc =
+        cdc_query(db, &result, error,
+                  "WITH RECURSIVE partitions (id) AS (SELECT inhrelid FROM pg_inherits WHERE inhparent = %u"
+                  " UNION ALL SELECT inhrelid FROM pg_inherits JOIN partitions ON inhparent = id) "
+                  "SELECT nspname, relname FROM partitions JOIN pg_class c ON c.oid = id"
+                  " JOIN pg_namespace n ON n.oid = relnamespace ORDER BY 1, 2",
+                  root->id);
+    if (rc) return rc;
+
+    for (int row = 0; !rc && row < db->pq.ntuples(result); row++) {
+        const char *schema = postgres_text(db, result, row, 0),
+                   *partition = postgres_text(db, result, row, 1);
+        const struct cdc_column *column = find_exposed_column(check->settings, root, schema, partition);
+        if (column)
+            rc = connect_fail(
+                error, OE_INVALID,
+                "The hidden column %s.%s.%s is sent as %s.%s, because the publication sends partitions "
+                "under the name of their root. Hide that name too, or add it to column.safe.list.",
+                schema, partition, column->name, root->qualified_name, column->name);
+    }
+    db->pq.clear(result);
+    return refuse_or_warn(check, check->is_new, rc, error);
+}
+
+/* Will each new column of the table need a proof that it was never renamed (new_columns.h)? */
+static bool awaits_hidden_column(const struct cdc_settings *settings, const struct cdc_table *table) {
+    bool has_hidden_column = false;
+    for (int i = 0; i < table->columns_n; i++)
+        has_hidden_column |= cdc_protection_in_table(table, settings, table->columns[i].name) == CDC_HIDDEN;
+    if (!has_hidden_column || cdc_table_matches(table, &settings->safe_columns, "anycolumn")) return false;
+
+    for (int k = 0; k < settings->hidden_names.n; k++) {
+        const struct cdc_hidden_name *pattern = &settings->hidden_names.at[k];
+        bool is_awaited = cdc_hidden_name_may_cover(pattern, table->schema, table->name);
+        for (int i = 0; i < table->parents.n; i++)
+            is_awaited |=
+                cdc_hidden_name_may_cover(pattern, table->parents.at[i].schema, table->parents.at[i].name);
+        for (int i = 0; is_awaited && i < table->columns_n; i++)
+            is_awaited = !cdc_table_matches(table, &pattern->whole, table->columns[i].name);
+        if (is_awaited) return true;
+    }
+    return false;
+}
+
 /* ---- keys and topics ---- */
 
 /* Why two rows may have the same key in the topic, or NULL. Whoever configures a key vouches for it. */
@@ -384,6 +447,8 @@ static int check_columns(const struct cdc_check *check, const struct cdc_listed 
     /* A connector that has begun also stops before a hidden column joins a key (hidden_keys.h). */
     const struct cdc_column *hidden = cdc_find_hidden_key(table, check->settings);
     if (hidden) rc = refuse_or_warn(check, check->is_new, cdc_fail_hidden_key(table, hidden, error), error);
+    if (!rc && listed->is_partitioned && check->settings->hidden_names.n)
+        rc = check_partition_patterns(check, table, error);
     if (!rc && check->task && listed->has_generated) rc = check_generated_copies(check, table, error);
     if (rc) return rc;
 
@@ -432,6 +497,7 @@ static int check_keys_and_topics(const struct cdc_check *check, struct cdc_list 
                                  struct connect_error *error) {
     struct hashmap by_topic;
     hashmap_init(&by_topic, clock_entropy());
+    struct names awaiting = names_begin();
 
     int rc = 0;
     for (int i = 0; i < list->n && !rc; i++) {
@@ -446,12 +512,24 @@ static int check_keys_and_topics(const struct cdc_check *check, struct cdc_list 
         rc = cdc_table_choose_names(table, check->settings, error);
         if (!rc && (may_have_odd_key || check->settings->masks.n || check->settings->columns.exclude.n))
             rc = check_columns(check, listed, table, error);
+        if (!rc && awaits_hidden_column(check->settings, table)) names_add(&awaiting, listed);
         if (rc)
             cdc_table_destroy(table);
         else
             rc = check_topic(check, table, &by_topic, error);
     }
     if (!rc && check->task) warn_of_unused_masks(check, &by_topic);
+
+    struct connect_error warning;
+    int finding = names_refuse(
+        &awaiting,
+        "The task may stop at the next ADD COLUMN of a table that has a hidden column, and lacks "
+        "the column of another pattern that covers it. Let each pattern name its tables, or add "
+        "new columns to column.safe.list first. This concerns",
+        &warning);
+
+    /* The status shows few warnings, and this one must not keep pushing out the others. */
+    if (!rc && !check->is_repeated) refuse_or_warn(check, false, finding, &warning);
 
     hashmap_each (struct cdc_table, table, &by_topic) cdc_table_destroy(table);
     hashmap_free(&by_topic);

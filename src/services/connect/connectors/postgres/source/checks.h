@@ -13,7 +13,8 @@ struct cdc_check {
     struct connect_task *task;         /* gets the warnings; NULL for a validation */
     struct connect_problems *problems; /* gets a validation's warnings; NULL for a task */
     bool is_new;                       /* the connector has sent nothing yet */
-    bool will_read; /* a snapshot follows, so the role must be allowed to read the tables */
+    bool will_read;   /* a snapshot follows, so the role must be allowed to read the tables */
+    bool is_repeated; /* the task has started, and the catalog may have changed since */
 };
 
 /* Call it before the wanted tables, or all tables, are published. OE_INVALID: PostgreSQL would then refuse

@@ -23,7 +23,8 @@ struct review {
     bool is_current; /* the catalog lists it as a parent of that child */
 
     struct cdc_attributes attributes;
-    VEC(int) own; /* the table's entries, as indexes of hidden->all */
+    const struct review *model; /* for a dropped table, a parent that has all its columns; or NULL */
+    VEC(int) own;               /* the table's entries, as indexes of hidden->all */
     bool is_new_table;
     bool has_included; /* column.include.list has one of its columns, so it hides the others on purpose */
 };
@@ -258,6 +259,21 @@ static bool may_be(const struct review *review, int place, const struct review *
     return false;
 }
 
+/* A dropped table proves nothing by itself. But while it is attached, only its parent can rename its columns.
+ * So if a change has the parent's columns, with the hidden one in its place, the parent's entry decides. */
+static bool is_left_to_parent(const struct review *review, const struct cdc_hidden_column *entry) {
+    const struct review *parent = review->model;
+    for (int i = 0; parent && !entry->is_suspected && i < parent->own.n; i++) {
+        const struct cdc_hidden_column *original = own_entry(parent, i);
+        const char *today = cdc_attributes_name(&parent->attributes, original->number);
+        if (!today || strcmp(original->name, entry->name) != 0) continue;
+
+        for (int place = 0; place < review->table->columns_n; place++)
+            if (!strcmp(review->table->columns[place].name, today)) return true;
+    }
+    return false;
+}
+
 /* The columns that would expose an entry. */
 struct doubts {
     bool *has_place;
@@ -276,7 +292,7 @@ static void find_doubts(const struct review *review, const struct review *owner,
         bool was_dropped = entry->dropped_lsn && !cdc_attributes_name(&owner->attributes, entry->number) &&
                            (!table->change_lsn || entry->dropped_lsn < table->change_lsn);
         enum cdc_protection needed = former_protection(settings, entry, owner == review ? NULL : table);
-        if (was_dropped || needed == CDC_UNPROTECTED) continue;
+        if (was_dropped || needed == CDC_UNPROTECTED || is_left_to_parent(owner, entry)) continue;
 
         for (int place = 0; place < table->columns_n; place++) {
             struct cdc_column *column = &table->columns[place];
@@ -417,6 +433,11 @@ static int review_columns(struct review *review, enum cdc_hidden_purpose purpose
         vec_push(&parents, parent);
     }
 
+    vec_each (parent, &parents)
+        if (!rc && review->attributes.is_dropped && parent->attributes.is_partitioned &&
+            cdc_attributes_may_have_had_columns(&parent->attributes, table))
+            review->model = parent;
+
     if (!rc) {
         struct doubts doubts = {xcalloc((size_t)table->columns_n + 1, sizeof(bool))};
         find_doubts(review, review, &doubts);
@@ -439,9 +460,10 @@ static int review_columns(struct review *review, enum cdc_hidden_purpose purpose
 int cdc_hidden_review(struct cdc_hidden_columns *hidden, struct postgres *db, struct cdc_table *table,
                       const struct cdc_settings *settings, enum cdc_hidden_purpose purpose,
                       struct connect_error *error) {
-    if (!cdc_settings_hides_columns(settings)) return 0;
-
-    int rc = review_columns(&(struct review){hidden, db, settings, table}, purpose, error);
+    /* The key is noted even while nothing is hidden, because a later setting may hide one of its columns. */
+    int rc = 0;
+    if (cdc_settings_hides_columns(settings))
+        rc = review_columns(&(struct review){hidden, db, settings, table}, purpose, error);
     if (!rc) rc = cdc_table_choose_key(table, settings, error);
     if (rc) return rc;
 

@@ -119,6 +119,7 @@ void cdc_migrations_init(struct cdc_migrations *migrations, const struct cdc_che
                          struct cdc_hidden_columns *hidden, const struct source_offset *offsets,
                          int offsets_n) {
     *migrations = (struct cdc_migrations){.check = *check, .hidden = hidden};
+    migrations->check.is_repeated = true;
     hashmap_init(&migrations->fingerprints, clock_entropy());
 
     struct arena arena;
