@@ -607,6 +607,28 @@ def a_child_leaves_before_the_first_hidden_column_of_its_parent_is_seen():
 
 
 @case(seconds=600, needs=())
+def a_parent_is_dropped_with_its_children_before_its_hidden_column_is_seen():
+    create = ["create table {t} (id int primary key) partition by list (id)", "create table {t}_0 partition of {t} for values in (0)"]
+    partition, drop = "create table {t}_1 partition of {t} for values in (1)", "drop table {t}"
+    stories = {"known_0": [ADD, RENAME, "insert into {t} values (0, 'sesame')", drop],
+               "newer_1": [ADD, RENAME, partition, INSERT, drop],
+               "unseen_1": [*create, ADD, RENAME, partition, INSERT, drop],
+               "several_1": [*create, ADD, partition, "insert into {t} values (1, 'sesame')", drop]}  # fmt: skip
+    for child, statements in stories.items():
+        table = child.partition("_")[0]
+        with logical_postgres() as database, ConnectNode() as node:
+            database.rows(";".join(create).format(t=table if table in ("known", "newer") else "other"))
+            database.rows("create table first (id int primary key, n int); insert into first values (1)")
+            pattern = "public.(several|first).pin" if table == "several" else f"public.{table}.pin"
+            start(node, database, "one", {"column.exclude.list": pattern, "column.safe.list": ".*id"})
+            first_row(node, "first")
+
+            migrate_unseen(node, database, table, statements)
+            stop_and_exclude(node, child, "pin" if table == "several" else "code")
+            has_no_secret(node, child)
+
+
+@case(seconds=600, needs=())
 def a_rename_that_waits_for_a_standby():
     """The slot sends the change before the catalog shows the rename."""
     with logical_postgres(synchronous_standby_names="absent", synchronous_commit="local") as database, ConnectNode() as node:
@@ -734,7 +756,7 @@ def what_the_catalog_does_not_prove_stops_the_task():
             generated = " generated always as ('g') stored" * (table == "generated")
             database.rows(f"create table {table} (id int primary key, a text{generated}, pin text)")
         start(node, database, "one", {"column.exclude.list": r".*\.puk," + ",".join(f"public.{table}.pin" for table in stories),
-                                      "column.safe.list": r".*\.id,.*\.more", "snapshot.after.migration": "false"})  # fmt: skip
+                                      "column.safe.list": r".*\.id,.*\.more,public.parent_1.a", "snapshot.after.migration": "false"})  # fmt: skip
 
         for table, (statements, exposed) in stories.items():
             migrate_unseen(node, database, table, statements)

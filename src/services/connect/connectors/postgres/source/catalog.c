@@ -165,6 +165,22 @@ int cdc_find_used_patterns(struct postgres *db, const struct cdc_patterns *patte
     return 0;
 }
 
+int cdc_find_matching_table(struct postgres *db, const struct cdc_patterns *patterns, bool *is_found,
+                            struct connect_error *error) {
+    struct pg_result *result;
+    int rc = cdc_query(db, &result, error,
+                       "SELECT nspname, relname FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace "
+                       "WHERE relkind IN ('r', 'p')");
+    if (rc) return rc;
+
+    *is_found = false;
+    for (int row = 0; row < db->pq.ntuples(result) && !*is_found; row++)
+        *is_found = cdc_patterns_find(patterns, postgres_text(db, result, row, 0),
+                                      postgres_text(db, result, row, 1), NULL) >= 0;
+    db->pq.clear(result);
+    return 0;
+}
+
 /* ---- types ---- */
 
 static int keep_text(struct cdc_table *table, const char *text, const char **copy,

@@ -65,6 +65,10 @@ void cdc_listed_add_name(const struct cdc_listed *table, struct strbuf *sql);
 int cdc_find_used_patterns(struct postgres *db, const struct cdc_patterns *patterns, bool *is_used,
                            struct connect_error *error);
 
+/* Does one of the patterns match the name of any table, captured or not? */
+int cdc_find_matching_table(struct postgres *db, const struct cdc_patterns *patterns, bool *is_found,
+                            struct connect_error *error);
+
 /* These give an empty table its columns: as they are now, or as the server says that they were at the time of
  * a change. What a relation does not say is taken from today's table, if that still exists. */
 int cdc_describe_listed(struct postgres *db, const struct cdc_settings *settings,

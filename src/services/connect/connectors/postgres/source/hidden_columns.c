@@ -174,6 +174,13 @@ static int add_former_parents(struct review *review, struct connect_error *error
     vec_each (parent, &seen->parents)
         cdc_table_add_parent(table, is_unknown ? parent->id : 0, parent->schema, parent->name);
 
+    /* Its parent may be dropped too, and then only the other children remember it. */
+    if (may_have_left && is_unknown) {
+        hashmap_each (struct cdc_seen_table, other, &review->hidden->tables)
+            vec_each (parent, &other->parents)
+                cdc_table_add_parent(table, parent->id, parent->schema, parent->name);
+    }
+
     vec_each (entry, &review->hidden->all) {
         bool names_parent = entry->table_id == table->id && entry->is_inherited;
         vec_each (parent, &table->parents) names_parent |= entry->table_id == parent->id;

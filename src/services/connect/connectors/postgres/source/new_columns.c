@@ -65,26 +65,39 @@ static bool is_suspect(const struct cdc_new_columns *columns, int at, enum match
     return is_altered || may_lack_changes || (columns->has_hidden_column && match != MATCHES_OLD_COLUMN);
 }
 
-/* A table without attributes proves nothing, so one suspect puts all its columns in doubt. But a child that
- * shows the pattern's column is judged by its parents. */
-static bool is_unproven_table_of(const struct cdc_new_columns *columns,
-                                 const struct cdc_hidden_name *pattern) {
+/* A table without attributes proves nothing, so one suspect puts all its columns in doubt, and all those of
+ * its children. */
+static int find_unknown_suspect(const struct cdc_new_columns *columns, struct postgres *db,
+                                const struct cdc_hidden_name *pattern, struct cdc_numbers *suspects,
+                                struct connect_error *error) {
+    /* A child that shows the pattern's column is judged by its parents. */
     const struct cdc_table *table = columns->table;
     for (int place = 0; table->parents.n && place < table->columns_n; place++)
-        if (cdc_table_matches(table, &pattern->whole, table->columns[place].name)) return false;
+        if (cdc_table_matches(table, &pattern->whole, table->columns[place].name)) return 0;
 
-    return table->columns_n && !columns->has_hidden_column &&
-           cdc_hidden_name_is_for(pattern, table->schema, table->name);
+    bool is_for_table = cdc_hidden_name_is_for(pattern, table->schema, table->name);
+    if (is_for_table && !columns->has_hidden_column) vec_push(suspects, table->columns_n ?: 1);
+    if (is_for_table || columns->last_seen || !table->columns_n || !pattern->table.n) return 0;
+
+    /* The pattern's table may have been this one's parent, and have come and gone with it. If the pattern
+     * is for several tables, only its column's name says so. */
+    bool has_namesake = false, exists;
+    for (int place = 0; pattern->has_wildcards && place < table->columns_n; place++) {
+        const char *name = table->columns[place].name;
+        has_namesake |=
+            !strcasecmp(name, pattern->column) && !cdc_table_matches(table, &pattern->whole, name);
+    }
+
+    int rc = cdc_find_matching_table(db, &pattern->table, &exists, error);
+    if (!rc && (has_namesake || !exists)) vec_push(suspects, table->columns_n);
+    return rc;
 }
 
 int cdc_new_columns_find_suspects(const struct cdc_new_columns *columns, struct postgres *db,
                                   const struct cdc_hidden_name *pattern, struct cdc_numbers *suspects,
                                   struct connect_error *error) {
     const struct cdc_attributes *attributes = columns->attributes;
-
-    const struct cdc_table *table = columns->table;
-    if (attributes->are_unknown && is_unproven_table_of(columns, pattern))
-        vec_push(suspects, table->columns_n);
+    if (attributes->are_unknown) return find_unknown_suspect(columns, db, pattern, suspects, error);
 
     enum match match = find_match(columns, pattern);
     if (columns->last_seen >= attributes->n || match == NAMES_OLD_COLUMN) return 0;
