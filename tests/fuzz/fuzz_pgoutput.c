@@ -84,7 +84,7 @@ static void check_value(unsigned kind, unsigned mode, struct kstr text, struct a
     ASSERT(data.schema);
 
     if (!cdc_value_read(&type, &modes, text, arena, &data.value)) check_fits(&data);
-    if (!cdc_value_unchanged(&type, &modes, arena, &data.value)) check_fits(&data);
+    if (!cdc_value_unchanged(&type, &modes, true, arena, &data.value)) check_fits(&data);
     int rc = cdc_value_zero(&type, &modes, arena, &data.value);
     ASSERT(!rc && data.value.type != CONNECT_NULL);
     check_fits(&data);

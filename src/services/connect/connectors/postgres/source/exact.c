@@ -59,7 +59,7 @@ bool cdc_column_choose_unit(struct cdc_column *column, const struct cdc_settings
 int cdc_add_unit_headers(const struct cdc_table *table, const struct connect_value *values,
                          struct arena *arena, struct connect_record *record) {
     struct connect_header *headers =
-        arena_calloc(arena, (size_t)(record->headers_n + table->units_n), sizeof *headers);
+        arena_calloc(arena, (size_t)record->headers_n + (size_t)table->units_n, sizeof *headers);
     if (!headers) return OE_LIMIT;
     memcpy(headers, record->headers, (size_t)record->headers_n * sizeof *headers);
     record->headers = headers;
