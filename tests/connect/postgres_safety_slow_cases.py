@@ -918,6 +918,19 @@ def a_partition_is_dropped_before_its_changes_are_read():
 
 
 @case(seconds=600, needs=())
+def a_root_gets_a_hidden_column_and_is_dropped_unseen():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table cards (id int primary key) partition by list (id); create table rest partition of cards default")
+        start(node, database, "one", {"column.exclude.list": "public.cards.pin", "column.safe.list": "public.rest.id"})
+        database.rows("insert into cards values (0)")
+        node.wait_records("one.public.rest", 1)
+
+        migrate_unseen(node, database, "cards", [ADD, RENAME, INSERT, "drop table cards"])
+        equal(node.wait_trace("one", "under the name public.rest.code.")["state"], "FAILED", "the task")
+        has_no_secret(node, "rest")
+
+
+@case(seconds=600, needs=())
 def masks_that_hide_nothing():
     with logical_postgres() as database, ConnectNode() as node:
         database.rows("create table people (id int primary key, mail text, pin text, age int, photo bytea)")
