@@ -66,8 +66,6 @@ CLUSTER = {
         "src/node/replica/replica.c", "{ return p->isr_n >= least_isr(p); }", "{ return p->replicas_n >= least_isr(p); }", ""),
     "acknowledged before the others have it": (
         "src/node/server/handlers/produce.c", "    if (all ? replica_has_committed(replica, end) :", "    if (all ||", ""),
-    "a follower says that it has what is not on its disk": (
-        "src/node/replica/follow.c", "    if (replica_has_flushed(p, end)) return false;", "    if (p) return false;", ""),
     "a follower gives consumers what is not committed": (
         "src/node/server/partitions/fetch/fetch_read.c", "    p->high_watermark = log_high_watermark(log);",
         "    p->high_watermark = p->replica->leads ? log_high_watermark(log) : log_end_offset(log);", "C4"),
@@ -86,7 +84,7 @@ CLUSTER = {
     "a record that is accepted is given once more": (
         "src/node/coordinator/share/acknowledge.c", "[SHARE_ACCEPT] = RECORD_ACKNOWLEDGED", "[SHARE_ACCEPT] = RECORD_AVAILABLE", "S3"),
     "a record is archived although its dead letter has failed": (
-        "src/node/server/share_fetch/share_letters.c", "    return round->write.problem;", "    return NULL;", "do not come to their end"),
+        "src/node/server/share_fetch/share_letters.c", "    return round->write.problem;", "    return NULL;", "does not come to its end"),
     "a released record does not back off": (
         "src/node/coordinator/share/queue.c", "failed_ms + wait_ms + 1;", "failed_ms;", "S6"),
     "nobody misses files that were removed": (
@@ -190,6 +188,8 @@ STORAGE = {
 
 # Faults that few seeds find. Each has a script of its name in scripts/, which must fail with it, and pass without.
 SCRIPTED = {
+    "a follower says that it has what is not on its disk": (
+        "src/node/replica/follow.c", "    if (replica_has_flushed(p, end)) return false;", "    if (p) return false;", ""),
     "a moved log keeps the note of its old disk": (
         "src/node/server/partitions/flush_notes.c", "if (notes->topics.count) run_round_soon(notes);", "", "F5"),
     "a failed flush waits for the lock": (
