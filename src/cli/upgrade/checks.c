@@ -253,7 +253,8 @@ const struct upgrade_check upgrade_checks[] = {
      "if a trigger moves the table's rows into such children, set child.tables=include after the upgrade"},
     {"HiddenColumns", UPGRADE_CONNECTOR, HEALTH_WARNING, hides_columns,
      "a PostgreSQL source stops if a migration may have given a hidden column a name that is sent, even "
-     "before the upgrade, or if a hidden column joins a key. Masks and exclusions for a table also cover its "
+     "before the upgrade, or if a hidden column joins a key. It may also stop at a new column, if a pattern "
+     "matches no column of a table that has a hidden one. Masks and exclusions for a table also cover its "
      "partitions, and the tables that inherit from it",
      "remove the names of columns that no longer exist. After a stop, add the column to column.safe.list if "
      "its values may be sent"},
