@@ -27,7 +27,7 @@
 /* Without a schema, nothing says what the number of a decimal or a time counts. A header with this prefix and
  * the field's name then does: "scale=2", "date", "time-ms", "time-us", "timestamp-ms" or "timestamp-us".
  *
- * A program may convert the field to another unit and keep the headers. That changes the number of its digits,
+ * A program may convert the field to another unit and keep the headers. That changes its number of digits,
  * so the header ends with that number, as in "scale=2 digits=6". A checksum would give the value away if the
  * program masks or drops the field. */
 #define POSTGRES_UNIT_HEADER "__ottla.unit."

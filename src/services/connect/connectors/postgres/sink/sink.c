@@ -216,8 +216,8 @@ static int check_truncate(struct sink *sink, const char *topic, struct connect_e
         topic, partitions, strbuf_str(&sink->change.table));
 }
 
-/* Tells the user before the first truncate stops the task. Without an answer from the cluster there is only no
- * warning, because check_truncate asks again. */
+/* Tells the user before the first truncate stops the task. If the cluster does not answer, only the
+ * warning is missed, because check_truncate asks again. */
 static void warn_of_partitions(struct sink *sink, const struct connect_record *records, int n) {
     struct sink_task *task = sink->task;
     for (int i = 0; i < n && sink->counted_topics.count < TABLES_KEPT_MAX; i++) {

@@ -3,7 +3,7 @@
  * 1. A time loses its nanoseconds, for which PostgreSQL has no type.
  * 2. Plain JSON has another kind of value than the one from which the sink has guessed the column's type. So
  *    "30" becomes 30, or 0 becomes false. If the sink makes no columns, the user has chosen that type.
- * 3. A column for text gets a decimal as base64, or a time as a count. Decoding them would change its keys. */
+ * 3. A column for text gets a decimal as base64, or a time as a count. Decoding would change its keys. */
 #include "services/connect/connectors/postgres/sink/warnings.h"
 
 #include <ctype.h>

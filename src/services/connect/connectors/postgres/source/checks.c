@@ -375,7 +375,7 @@ static const struct cdc_column *find_exposed_column(const struct cdc_settings *s
     return NULL;
 }
 
-/* With publish_via_partition_root a change does not name its partition, so a pattern for that hides nothing. */
+/* With publish_via_partition_root a change does not name its partition, so a pattern for it is in vain. */
 static int check_partition_patterns(const struct cdc_check *check, const struct cdc_table *root,
                                     struct connect_error *error) {
     struct postgres *db = check->db;

@@ -81,8 +81,8 @@ int cdc_value_read(const struct cdc_type *type, const struct cdc_modes *modes, s
 /* For a column that cannot be null, and that an old row lacks: 0, "", [] and so on. */
 int cdc_value_zero(const struct cdc_type *type, const struct cdc_modes *modes, struct arena *arena,
                    struct connect_value *value);
-/* The placeholder, in the shape of the type. Unless it must fit a schema, some types give OE_RANGE, so that it
- * is sent as text. */
+/* The placeholder, in the shape of the type. Unless it must fit a schema, some types give OE_RANGE, so that
+ * it is sent as text. */
 int cdc_value_unchanged(const struct cdc_type *type, const struct cdc_modes *modes, bool must_fit,
                         struct arena *arena, struct connect_value *value);
 
