@@ -430,8 +430,8 @@ def a_reset_beyond_the_end_is_not_taken_for_lost_records():
         with Worker(queue) as worker:
             write_singly(queue, 1)
             equal(worker.take()[0][0], 2, "the first record")
-            said = broker.log_tail(1000)
-            check("was reset to offset 10, but the log ended at offset 2" in said and "the log was truncated" not in said, said)
+            said = broker.wait_for_log("was reset to offset 10, but the log ended at offset 2")
+            check("the log was truncated" not in said, said)
 
 
 if __name__ == "__main__":

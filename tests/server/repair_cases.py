@@ -362,7 +362,7 @@ def a_marker_that_nothing_can_prove_gets_a_warning():
         path.write_bytes(records)
         nodes[1].start()
         wait_for(lambda: nodes[1].says("offsets 1 to 1 are lost"), "the repair")
-        check(nodes[1].says(f"the transaction of producer {transaction['producerId']} stays open"), "no warning")
+        wait_for(lambda: nodes[1].says(f"the transaction of producer {transaction['producerId']} stays open"), "the warning")
 
 
 main()
