@@ -100,8 +100,9 @@ def a_store_that_is_away():
         equal(configure(node, "t", retention_bytes=5 * BATCH_BYTES), 0, "a retention")
         wait_for(lambda: p.local_bases(node) == [4, 6, 8], "expired segments to go")
         equal(p.start(), 4, "the start")
+        wait_for(lambda: node.says("some of them never reached the store"), "the warning")
         with open(node.log, encoding="utf-8", errors="replace") as log:
-            check(any("WARN" in line and "some of them never reached the store" in line for line in log), "the log does not warn of it")
+            check(any("WARN" in line and "some of them never reached the store" in line for line in log), "it is no warning")
 
         mock.meddle = None
         p.wait_until(localStartOffset=8, remoteSegments=2, problem=None)
@@ -558,7 +559,7 @@ def a_recovery_without_the_first_snapshot_shows_no_aborted_record():
         check(not node.leads("t", [0]), "a log without its producers is served")
         equal(configure(node, "t", unclean_leader_election_enable="true"), 0, "taking the risk")
         log.wait_until_led()
-        check(node.says_since_start("are forgotten, so consumers may get aborted records"), "the loss is not logged")
+        wait_for(lambda: node.says_since_start("are forgotten, so consumers may get aborted records"), "the loss to be logged")
 
 
 @case(needs=(), seconds=300)
