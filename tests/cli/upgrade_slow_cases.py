@@ -136,11 +136,12 @@ def connectors_of_each_kind() -> None:
         create("avro", "FileStreamSink", {**to_file, **avro})
         create("http", "HttpSink", {"topics": "t", "http.api.url": server.url})
         create("objects", "ObjectSink", {"topics": "t", "directory": node.files})
-        create("table", "JdbcSinkConnector", table)
+        create("table", "JdbcSinkConnector", {**table, "truncate.enabled": "true"})
         create("all", "PostgresConnector", {**login, "topic.prefix": "a", "slot.name": "a"})
         create("some", "PostgresConnector", {**login, "topic.prefix": "b", "slot.name": "b", "column.exclude.list": "public.t.pin"})
         wanted = {"SinkTypes": ["avro"], "IdempotencyKey": ["http"], "SinkMemory": ["objects"], "SinkRounding": ["table"],
-                  "SinkKeys": ["table"], "SinkChildTables": ["table"], "SourceSchemas": ["all", "some"], "HiddenColumns": ["some"]}  # fmt: skip
+                  "SinkKeys": ["table"], "SinkChildTables": ["table"], "SinkTruncates": ["table"],
+                  "SourceSchemas": ["all", "some"], "HiddenColumns": ["some"]}  # fmt: skip
         equal(found(node), wanted, "the findings")
 
         # That release lacks the Scheduler, masks, and the key for rounding.

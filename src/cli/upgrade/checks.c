@@ -161,6 +161,10 @@ PREDICATE(leaves_children_undecided) {
     return is_postgres_sink(report, item) && !setting_of(item, "child.tables");
 }
 
+PREDICATE(applies_truncates) {
+    return is_postgres_sink(report, item) && !strcasecmp(setting_of(item, "truncate.enabled") ?: "", "true");
+}
+
 PREDICATE(is_postgres_source) { return plugin_of(item) == &postgres_source.plugin; }
 
 PREDICATE(hides_columns) {
@@ -251,6 +255,10 @@ const struct upgrade_check upgrade_checks[] = {
      "a PostgreSQL sink no longer updates, deletes or truncates the rows of tables that inherit from its "
      "table",
      "if a trigger moves the table's rows into such children, set child.tables=include after the upgrade"},
+    {"SinkTruncates", UPGRADE_CONNECTOR, HEALTH_WARNING, applies_truncates,
+     "a PostgreSQL sink stops at a truncate in a topic with several partitions, because it could delete "
+     "rows that were written later",
+     "if its topics have several partitions, copy such tables through topics with one"},
     {"HiddenColumns", UPGRADE_CONNECTOR, HEALTH_WARNING, hides_columns,
      "a PostgreSQL source stops if a migration may have given a hidden column a name that is sent, even "
      "before the upgrade, or if a hidden column joins a key. It may also stop at a new column, if a pattern "
