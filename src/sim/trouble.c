@@ -24,6 +24,7 @@ enum {
     LINE_ROUNDS_APART = 250,
     RESTART_MOST_MS = 3000,
     ABSENCE_MOST_MS = 40000,
+    BEHIND_MOST_MS = 50 * 60 * 1000,
     SPARE_MOST_MS = 6000,
     FULL_MOST_MS = 12000,
     HEAL_MS = 300000,
@@ -110,6 +111,10 @@ static void pause_it(struct trouble *t, struct member *m) {
 
 static void jump_it(struct trouble *t, struct member *m) {
     int64_t ms = (int64_t)below(t, 2000000) - 1000000;
+
+    /* A node refuses timestamps that are an hour ahead of its clock (message.timestamp.after.max.ms). */
+    if (m->ahead_ms + ms < -BEHIND_MOST_MS) ms = -ms;
+
     sim_host_jump(m->host, ms);
     m->ahead_ms += ms;
     if (m->ahead_ms > m->cluster->most_ahead_ms) m->cluster->most_ahead_ms = m->ahead_ms;

@@ -188,6 +188,8 @@ STORAGE = {
 
 # Faults that few seeds find. Each has a script of its name in scripts/, which must fail with it, and pass without.
 SCRIPTED = {
+    "a clock falls more than an hour behind": (
+        "src/sim/trouble.c", "if (m->ahead_ms + ms < -BEHIND_MOST_MS) ms = -ms;", "", "INVALID_TIMESTAMP"),
     "a follower says that it has what is not on its disk": (
         "src/node/replica/follow.c", "    if (replica_has_flushed(p, end)) return false;", "    if (p) return false;", ""),
     "a moved log keeps the note of its old disk": (
