@@ -25,6 +25,7 @@ ALWAYS_SLOW += tuple(f"connect/{name}" for name in (
 ALWAYS_SLOW += ("connect/file/kills-lose-and-cut-nothing",)
 ALWAYS_SLOW += ("connect/registry/from-postgresql-to-postgresql",)
 ALWAYS_SLOW += ("copies/remote_read_s3",)
+ALWAYS_SLOW += ("server/repair/a-marker-that-nothing-can-prove-gets-a-warning", "server/token/claims-that-are-not-verified")
 ALWAYS_SLOW += tuple(f"server/{name}" for name in ("damaged_files", "election", "followers", "full_disk", "hung_disk", "loops", "voter"))
 ALWAYS_SLOW += ("sql/engine/declarations-are-those-of-the-header", "runner/results/a-hung-test-shows-stacks-and-logs")
 
