@@ -34,10 +34,10 @@ def table_on_disk(node):
     return values_in(bytes_on_disk(node) or b"")
 
 
-def reverse_slowly(there, here):
+def reverse_slowly(there, here, **configs):
     """The old source has overwritten the first key, and has lost its earlier value to the cleaner. Returns the true table."""
     old, new = side_of(there), side_of(here)
-    old.create("table", 1, len(there.all), cleanup_policy="compact", segment_ms=50, min_cleanable_dirty_ratio=0)
+    old.create("table", 1, len(there.all), cleanup_policy="compact", segment_ms=50, min_cleanable_dirty_ratio=0, **configs)
     for first in range(0, len(KEYS), 50):
         old.write("table", [(key, os.urandom(300), ()) for key in KEYS[first : first + 50]])
     new.link(CREATE, source=there[1].bootstrap)
@@ -171,6 +171,31 @@ def every_replica_gets_the_earlier_value_back_before_a_promotion():
             node.start()
         old.write("table", [(b"filler", b"x", ())])
         check(table_of(old) == table | {b"later": b"x"}, "the table differs after a restart")
+
+
+@case(300, needs=())
+def a_copy_waits_until_the_records_that_explain_its_gaps_are_committed():
+    with cluster(SOURCE_ID, 3, log_cleaner_backoff_ms=100) as there, cluster(TARGET_ID, log_cleaner_backoff_ms=100) as here:
+        table, old, new = reverse_slowly(there, here, min_insync_replicas=3), side_of(there), side_of(here)
+        there.in_sync(there[1], "table", 3)
+        leader = next(node for node in there.all if node.bootstrap == old.leader("table"))
+        away = next(node for node in there.all if node is not leader)
+        away.kill()
+        there.in_sync(leader, "table", 2)
+
+        def is_cleaned():
+            new.write("table", [(b"filler", b"x", ())])
+            return (log := bytes_on_disk(here[1])) and table[KEYS[-1]] not in log
+
+        new.write("table", [(KEYS[-1], b"not committed", ())])
+        wait_for(is_cleaned, "the source's cleaner to remove the earlier value", 90, pause=0.1)
+        old.link(ALTER, throttle=FAST)
+        wait_for(lambda: leader.says("has replaced the truncated log") or leader.says("are not committed"), "the copy to end or wait", 90)
+        equal(table_of(old).get(KEYS[-1]), table[KEYS[-1]], "the committed value")
+
+        away.start()
+        follows_again(old, "table")
+        wait_for(lambda: table_of(old) == table | {KEYS[-1]: b"not committed"}, "the mirror to have the source's table", 60)
 
 
 if __name__ == "__main__":

@@ -7,8 +7,8 @@
  *
  *   1. It fetches the source's log into a side log (storage/directory/move.h), up to the high watermark that
  *      the source had at first.
- *   2. It waits until the old log has all that the source had at last. Those records may be the reason for
- *      gaps in the side log.
+ *   2. It waits until the old log has committed all that the source had at last. Those records may be the
+ *      reason for gaps in the side log, and only a committed record may replace another, as for the cleaner.
  *   3. It adds the rest from the old log, and the two change places. Offsets stay, so no other node notices.
  *
  * After a failure or a restart it begins again, because the old log's note (storage/rewinds.h) goes only with
@@ -46,6 +46,8 @@ enum {
     FETCH_WITH_EPOCHS = 9,
     FETCH_BY_NAME = 12,
 };
+
+#define NOT_COMMITTED "The mirror's last records are not committed: its replicas must catch up first."
 
 struct refill {
     struct work *work;
@@ -265,18 +267,21 @@ static bool change_places(struct refill *r) {
 
     struct log *log = r->replica->log;
     struct codec *codec = codec_create();
-    int64_t end = -1, grown_ms = 0;
+    int64_t wanted = r->source_end > r->next ? r->source_end : r->next, reached = -1, moved_on_ms = 0;
     int err = OE_AGAIN;
 
     for (int tries = 0; err == OE_AGAIN && find_following(r);) {
         log_lock(log);
-        if (log_end_offset(log) != end) grown_ms = clock_mono_ms();
-        end = log_end_offset(log);
+        bool is_copied = log_end_offset(log) >= wanted;
+        int64_t awaited = is_copied ? log_high_watermark(log) : log_end_offset(log);
         log_unlock(log);
+        if (awaited != reached) moved_on_ms = clock_mono_ms();
+        reached = awaited;
 
-        bool has_caught_up = end >= r->source_end && end >= r->next;
-        if (!has_caught_up && has_stalled(r, grown_ms)) {
-            work_fail(r->work, KERR_REQUEST_TIMED_OUT, "The mirror does not catch up with its source.");
+        bool has_caught_up = reached >= wanted;
+        if (!has_caught_up && has_stalled(r, moved_on_ms)) {
+            work_fail(r->work, KERR_REQUEST_TIMED_OUT, "%s",
+                      is_copied ? NOT_COMMITTED : "The mirror does not catch up with its source.");
             break;
         }
 
@@ -287,7 +292,7 @@ static bool change_places(struct refill *r) {
             continue;
         }
         if (!err) {
-            ASSERT(has_caught_up); /* the old log has the records that explain the side log's gaps */
+            ASSERT(has_caught_up); /* the records that explain the side log's gaps are committed */
             err = log_move_finish(log, r->side, ++tries > EAGER_AFTER, clock_wall_ms());
         }
         if (err == OE_AGAIN && !moved) task_sleep(r->work->task, PAUSE_MS);
@@ -295,6 +300,28 @@ static bool change_places(struct refill *r) {
 
     codec_destroy(codec);
     return !err || fail_at_log(r, err);
+}
+
+/* With the log's lock held. Does the log have records that wait for more replicas to be in sync? */
+static bool is_commit_held(const struct work *w, const struct replica *p) {
+    const struct partition *now =
+        image_partition(w->image, p->topic->name, (size_t)p->topic->name_len, p->index);
+    bool are_too_few =
+        now && now->isr_n < log_config(p->log)->min_insync_replicas && now->isr_n < p->replicas_n;
+    return are_too_few && log_high_watermark(p->log) < log_end_offset(p->log);
+}
+
+static bool replace_log(struct refill *r) {
+    struct log *log = r->replica->log;
+    int err = log_side_begin(log, &r->config, &r->side);
+    if (err) return fail_at_log(r, err);
+
+    struct logdir *dir = log_dir(r->side);
+    if (copy_from_source(r) && change_places(r)) return true;
+
+    log_move_cancel(log, r->side, clock_wall_ms());
+    logdir_end_deletes(dir);
+    return false;
 }
 
 /* False: it is to be tried again. */
@@ -308,19 +335,19 @@ static bool refill_replica(struct work *w, struct replica *p, int32_t revision) 
     /* It lacks nothing. A follower notes the need again when it copies its leader's log. */
     bool is_empty = !err && r.next == r.goal;
     if (is_empty) log_end_refill(p->log);
+
+    /* Step 2 would fail, and the whole log would be fetched again and again. */
+    bool cannot_commit = !err && is_commit_held(w, p);
     log_unlock(p->log);
     if (is_empty) return true;
 
-    if (!err) err = log_side_begin(p->log, &r.config, &r.side);
-    struct logdir *dir = err ? NULL : log_dir(r.side);
-    bool is_done = err ? fail_at_log(&r, err) : copy_from_source(&r) && change_places(&r);
-    if (is_done) {
+    if (err) fail_at_log(&r, err);
+    if (cannot_commit) work_fail(w, KERR_NOT_ENOUGH_REPLICAS, NOT_COMMITTED);
+    if (!err && !cannot_commit && replace_log(&r)) {
         LOG_INFO("link", "%s: the copy from the source has replaced the truncated log", log_name(p->log));
         return true;
     }
 
-    if (!err) log_move_cancel(p->log, r.side, clock_wall_ms());
-    if (!err) logdir_end_deletes(dir);
     LOG_LIMITED(
         LOG_WARN, "link",
         "%s: is not copied again yet, so keys of its truncated records may lack their earlier values. %s",
