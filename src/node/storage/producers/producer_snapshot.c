@@ -9,6 +9,10 @@
  *   number of earlier batches 1 | each, the oldest first: last offset 8, timestamp 8, last sequence 4,
  *   offset delta 4
  *
+ * The file ends with the producers that have a `first_create_time` (producers.h), if there are any. The
+ * part with the earlier batches is then never left out. For each such producer:
+ *   producer id 8 | number of batches 1 | each, the oldest first: first_create_time 8
+ *
  * Appends wait while a snapshot is written, and there may be hundreds of thousands of producers. So it
  * is written in slices: first the producers are copied, a few at a time, then the copy is written to the
  * file, piece by piece. A producer that changes meanwhile is copied before that, so that the snapshot has
@@ -33,6 +37,7 @@
 #include "node/storage/producers/producers.h"
 
 enum { HEADER = 10, ENTRY = 46, EARLIER = 24, AT_CRC = 2, AT_ENTRIES = 6, FILE_LIMIT = 1 << 30 };
+enum { TIMES_HEADER = 9, TIME = 8 };
 enum {
     SLICE = 1024,
     PIECE = 256 << 10
@@ -42,8 +47,9 @@ struct snapshot_writer {
     int64_t offset;
     bool extra;
     uint32_t crc;
-    size_t len, written;      /* bytes; len is 0 until all producers are copied */
-    uint8_t *entry, *earlier; /* where the next producer is copied to */
+    size_t len, written;              /* bytes; len is 0 until all producers are copied */
+    uint8_t *entry, *earlier, *times; /* where the next producer is copied to */
+    uint8_t *first_times;             /* that part lies apart until the size of the one before is known */
     struct file *file;
     uint8_t bytes[]; /* room for the largest possible file; unused pages cost nothing */
 };
@@ -130,8 +136,8 @@ static struct producer *read_entry(struct producers *p, const uint8_t *b) {
     if (e->txn_first_offset < 0) e->txn_first_offset = -1;
     if (get_i64(b + 14) >= 0) {
         e->count = 1;
-        e->ring[0] =
-            (struct producer_batch){get_i64(b + 14), e->last_timestamp, get_i32(b + 10), get_i32(b + 22)};
+        e->ring[0] = (struct producer_batch){get_i64(b + 14), e->last_timestamp, get_i32(b + 10),
+                                             get_i32(b + 22), NO_TIMESTAMP};
         e->since = e->led_since = producer_batch_sequence(&e->ring[0]); /* there may be a gap before it */
     }
     return e;
@@ -143,9 +149,24 @@ static const uint8_t *read_earlier(struct producer *e, const uint8_t *b, const u
     if (n >= PRODUCER_BATCHES || (n && !e->count) || end - b < n * EARLIER) return NULL;
     e->ring[n] = e->ring[0];
     for (int i = 0; i < n; i++, b += EARLIER)
-        e->ring[i] = (struct producer_batch){get_i64(b), get_i64(b + 8), get_i32(b + 16), get_i32(b + 20)};
+        e->ring[i] = (struct producer_batch){get_i64(b), get_i64(b + 8), get_i32(b + 16), get_i32(b + 20),
+                                             NO_TIMESTAMP};
     e->count = (uint8_t)(e->count + n);
     return b;
+}
+
+static int read_times(struct producers *p, const uint8_t *b, const uint8_t *end) {
+    while (b < end) {
+        if (end - b < TIMES_HEADER) return OE_CORRUPT;
+        struct producer *e = producers_find(p, get_i64(b)); /* NULL: it has expired */
+        int n = b[TIMES_HEADER - 1];
+        b += TIMES_HEADER;
+        if (end - b < n * TIME || (e && e->count != n)) return OE_CORRUPT;
+
+        for (int i = 0; e && i < n; i++) e->ring[i].first_create_time = get_i64(b + i * TIME);
+        b += n * TIME;
+    }
+    return 0;
 }
 
 bool producers_snapshot_is_intact(const uint8_t *b, size_t n) {
@@ -192,7 +213,7 @@ static int parse(struct producers *p, const uint8_t *b, size_t n, int64_t now_ms
         vec_push(&p->ongoing, (struct txn){e->txn_first_offset, -1, e->id});
     }
     if (p->ongoing.n) qsort(p->ongoing.at, (size_t)p->ongoing.n, sizeof *p->ongoing.at, by_first_offset);
-    return 0;
+    return read_times(p, earlier, end);
 }
 
 int producers_parse_snapshot(struct producers *p, const uint8_t *bytes, size_t n) {
@@ -246,7 +267,7 @@ int producers_load(struct producers *p, struct fs *fs, const char *dir, int64_t 
 }
 
 static void write_entry(uint8_t *b, const struct producer *e) {
-    const struct producer_batch none = {-1, 0, NO_SEQUENCE, 0};
+    const struct producer_batch none = {-1, 0, NO_SEQUENCE, 0, NO_TIMESTAMP};
     const struct producer_batch *last =
         e->count ? &e->ring[(e->first + e->count - 1) % PRODUCER_BATCHES] : &none;
     put_i64(b, e->id);
@@ -272,6 +293,21 @@ static uint8_t *write_earlier(uint8_t *b, const struct producer *e) {
     return b;
 }
 
+/* Returns b if e has none. */
+static uint8_t *write_times(uint8_t *b, const struct producer *e) {
+    bool has_any = false;
+    for (int i = 0; i < e->count; i++)
+        has_any |= e->ring[(e->first + i) % PRODUCER_BATCHES].first_create_time != NO_TIMESTAMP;
+    if (!has_any) return b;
+
+    put_i64(b, e->id);
+    b[TIMES_HEADER - 1] = e->count;
+    b += TIMES_HEADER;
+    for (int i = 0; i < e->count; i++, b += TIME)
+        put_i64(b, e->ring[(e->first + i) % PRODUCER_BATCHES].first_create_time);
+    return b;
+}
+
 /* ---- a snapshot that is being written ---- */
 
 static void copy(struct snapshot_writer *w, const struct producer *e) {
@@ -279,6 +315,7 @@ static void copy(struct snapshot_writer *w, const struct producer *e) {
     write_entry(w->entry, e);
     w->entry += ENTRY;
     w->earlier = write_earlier(w->earlier, e);
+    w->times = write_times(w->times, e);
 }
 
 void producers_save_first(struct producers *p, struct producer *e) {
@@ -296,10 +333,13 @@ void producers_drop_writer(struct producers *p) {
 static void begin(struct producers *p, bool extra) {
     ASSERT(!p->writer);
     size_t n = p->map.count, entries = HEADER + n * ENTRY;
-    struct snapshot_writer *w = xmalloc(sizeof *w + entries + n * (1 + (PRODUCER_BATCHES - 1) * EARLIER));
+    size_t earlier = n * (1 + (PRODUCER_BATCHES - 1) * EARLIER);
+    size_t times = n * (TIMES_HEADER + PRODUCER_BATCHES * TIME);
+    struct snapshot_writer *w = xmalloc(sizeof *w + entries + earlier + times);
     *w = (struct snapshot_writer){.offset = p->end_offset, .extra = extra};
     w->entry = w->bytes + HEADER;
     w->earlier = w->bytes + entries;
+    w->times = w->first_times = w->earlier + earlier;
     memset(w->bytes, 0, HEADER);
     put_i32(w->bytes + AT_ENTRIES, (int32_t)n);
     p->writer = w;
@@ -319,8 +359,10 @@ static bool copy_some(struct producers *p) {
     if (p->to_save) return false;
     size_t n = (size_t)get_i32(w->bytes + AT_ENTRIES), entries = HEADER + n * ENTRY;
     ASSERT(w->entry == w->bytes + entries);
-    w->len = (size_t)(w->earlier - w->bytes);
-    if (w->len == entries + n) w->len = entries; /* no producer has an earlier batch */
+    size_t times = (size_t)(w->times - w->first_times);
+    memmove(w->earlier, w->first_times, times);
+    w->len = (size_t)(w->earlier - w->bytes) + times;
+    if (w->len == entries + n) w->len = entries; /* no producer has an earlier batch, or times */
     return true;
 }
 

@@ -170,8 +170,11 @@ static void add_batch(struct producer *e, const uint8_t *b) {
         e->first = (uint8_t)((e->first + 1) % PRODUCER_BATCHES);
     else
         e->count++;
-    *batch_at(e, e->count - 1) = (struct producer_batch){batch_last_offset(b), batch_max_timestamp_v2(b),
-                                                         batch_last_sequence(b), batch_last_offset_delta(b)};
+
+    bool has_log_time = batch_attrs(b) & BATCH_LOG_APPEND_TIME;
+    *batch_at(e, e->count - 1) = (struct producer_batch){
+        batch_last_offset(b), batch_max_timestamp_v2(b), batch_last_sequence(b), batch_last_offset_delta(b),
+        has_log_time ? batch_base_timestamp(b) : NO_TIMESTAMP};
 }
 
 static const struct producer_batch *find_duplicate(struct producer *e, const uint8_t *b) {
@@ -196,7 +199,8 @@ static bool find_forgotten(struct producer *e, const uint8_t *b, struct producer
     if (first < e->since || last < first || last >= e->led_since) return false;
     if (last >= producer_batch_sequence(oldest)) return false;
     *seen = (struct producer_batch){.last_offset = oldest->last_offset - oldest->offset_delta - 1,
-                                    .timestamp = NO_TIMESTAMP};
+                                    .timestamp = NO_TIMESTAMP,
+                                    .first_create_time = NO_TIMESTAMP};
     return true;
 }
 

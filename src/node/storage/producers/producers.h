@@ -24,6 +24,9 @@ enum { PRODUCER_BATCHES = 5 };
 struct producer_batch {
     int64_t last_offset, timestamp;
     int32_t last_sequence, offset_delta;
+    /* If `timestamp` is the log's (LogAppendTime): the time that the producer gave the first record.
+     * Otherwise, or if it is not known, NO_TIMESTAMP. R-409 */
+    int64_t first_create_time;
 };
 struct producer {
     struct producer *next, *before; /* in the list of struct producers */

@@ -1,6 +1,6 @@
 /* See shared_ids.h. Records are compared, not bytes: the stored batch may have been compressed again or
  * compacted, or may lack dead letters. Timestamps do not count, because the log may have set them, and some
- * clients take new ones for each attempt.
+ * clients take new ones for each attempt. They decide only if the records are no longer on the disk.
  *
  * In doubt a batch is refused. Its producer then sends it again in a new epoch, so it may be in the log
  * twice. The other mistake would lose it. */
@@ -118,6 +118,38 @@ static enum likeness compare_batch(const uint8_t *stored, size_t stored_len, con
     return likeness;
 }
 
+/* The largest time that the producer has given the records; NO_TIMESTAMP if they cannot be read. The header
+ * may have the log's time already, which hides theirs. */
+static int64_t largest_create_time(const uint8_t *batch, size_t len) {
+    if (!(batch_attrs(batch) & BATCH_LOG_APPEND_TIME)) return batch_max_timestamp_v2(batch);
+
+    uint8_t *as_sent = malloc(len);
+    if (!as_sent) return NO_TIMESTAMP;
+    memcpy(as_sent, batch, len);
+    batch_set_max_timestamp(as_sent, len, false, NO_TIMESTAMP);
+
+    struct codec *codec = codec_create();
+    struct record_iter it;
+    struct record r;
+    int64_t largest = NO_TIMESTAMP;
+    int err = record_iter_start(&it, codec, as_sent, len, PLAIN_LIMIT);
+    while (!err && record_iter_next(&it, &r) > 0)
+        if (r.timestamp > largest) largest = r.timestamp;
+
+    record_iter_end(&it);
+    codec_destroy(codec);
+    free(as_sent);
+    return largest;
+}
+
+/* Only a time is remembered of records that were deleted, compacted away or left to the store. It must be
+ * the producer's, because the log's differs for each attempt. message.timestamp.type may have changed between
+ * the two. */
+static bool has_same_create_time(const struct producer_batch *seen, const uint8_t *batch, size_t len) {
+    if (seen->first_create_time >= 0) return seen->first_create_time == batch_base_timestamp(batch);
+    return seen->timestamp >= 0 && seen->timestamp == largest_create_time(batch, len);
+}
+
 enum append_fault log_confirm_repeat(struct log *l, const uint8_t *batch, size_t len,
                                      const struct producer_change *change, int64_t now_ms) {
     ASSERT(change->duplicate);
@@ -131,9 +163,8 @@ enum append_fault log_confirm_repeat(struct log *l, const uint8_t *batch, size_t
     enum likeness likeness = err ? LIKENESS_UNKNOWN : compare_batch(stored, stored_len, batch, len);
     free(stored);
 
-    /* Only the largest timestamp is remembered of records that were deleted or compacted away. */
-    bool same_time = change->seen.timestamp >= 0 && change->seen.timestamp == batch_max_timestamp_v2(batch);
-    if (likeness == LIKENESS_SAME || (likeness == LIKENESS_UNKNOWN && same_time)) return FAULT_NONE;
+    if (likeness == LIKENESS_SAME) return FAULT_NONE;
+    if (likeness == LIKENESS_UNKNOWN && has_same_create_time(&change->seen, batch, len)) return FAULT_NONE;
 
     LOG_LIMITED(LOG_WARN, "storage",
                 "%s: two producers seem to have the id %lld: restart those that have moved here from "

@@ -25,7 +25,8 @@ void logdir_expect_shared_ids(struct logdir *d);
 
 /* For a client's batch that producers_check takes for a duplicate. May write the queue, and read the log.
  *   FAULT_NONE           it is a repeat
- *   FAULT_SEQUENCE_USED  it has other records than the stored batch, or that one is gone
+ *   FAULT_SEQUENCE_USED  it has other records than the stored batch, or that one is gone and its time
+ *                        does not prove a repeat
  *   FAULT_NOT_NOW        the stored batch cannot be read now
  *   FAULT_IO             the queue could not be written */
 enum append_fault log_confirm_repeat(struct log *l, const uint8_t *batch, size_t len,

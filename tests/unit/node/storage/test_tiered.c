@@ -13,6 +13,7 @@
 #include "node/storage/repair/damage.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/move.h"
+#include "node/storage/producers/shared_ids.h"
 #include "node/storage/remote_part.h"
 
 static const _Atomic bool never;
@@ -382,6 +383,61 @@ static void a_move_keeps_the_remote_part(void **state) {
     copy_destroy(c);
 }
 
+/* Producer 9 sends two records, made at `created` and a moment later. */
+static struct log_append_result send_pair(struct copy *c, int32_t sequence, int64_t created, int64_t now_ms) {
+    struct batch_options o = BATCH_OPTIONS_NONE;
+    struct batch_builder builder;
+    struct log_append_result result;
+    struct arena arena;
+    struct log_append_args args = {
+        .origin = APPEND_CLIENT, .leader_epoch = 4, .now_ms = now_ms, .arena = &arena, .codec = c->codec};
+    o.producer_id = 9;
+    o.producer_epoch = 0;
+    o.base_sequence = sequence;
+
+    arena_init(&arena, 1 << 20);
+    batch_builder_init(&builder, &o, 1 << 10);
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(batch_builder_add(&builder, created + i, NULL, 0, "v", 1), 0);
+    assert_int_equal(batch_builder_finish(&builder, NULL, &args.bytes, &args.len), 0);
+    log_append(c->l, &args, &result);
+    assert_int_equal(log_write_queue(c->l, now_ms), 0);
+    batch_builder_free(&builder);
+    arena_free(&arena);
+    return result;
+}
+
+/* R-409, with each message.timestamp.type at each of the two attempts. */
+static void a_repeat_is_known_when_only_the_store_has_the_batch(void **state) {
+    for (int variant = 0; variant < 16; variant++) {
+        bool restarts = variant & 4, recompresses = variant & 8;
+        struct copy *c = tiered_log();
+        c->config.log_append_time = variant & 1;
+        if (recompresses) c->config.compression = TOPIC_COMPRESSION_LZ4;
+        for (int i = 0; i < 7; i++)
+            assert_int_equal(send_pair(c, 2 * i, COPY_NOW + 10 * i, COPY_NOW + 100).first_offset, 22 + 2 * i);
+        copy_append(c, 4, 20);
+        drop(c, 46);
+        assert_true(log_local_start_offset(c->l) >= 36);
+
+        if (restarts) {
+            copy_stop(c, STOP_KILL);
+            copy_start(c);
+        }
+        logdir_expect_shared_ids(c->d);
+        c->config.log_append_time = variant & 2;
+        for (int i = 2; i < 7; i++) {
+            struct log_append_result repeat = send_pair(c, 2 * i, COPY_NOW + 10 * i, COPY_NOW + 200);
+            assert_true(repeat.duplicate);
+            assert_int_equal(repeat.first_offset, 22 + 2 * i);
+        }
+
+        /* Another producer has the same id and sequence numbers. */
+        assert_int_equal(send_pair(c, 12, COPY_NOW + 70, COPY_NOW + 200).fault, FAULT_SEQUENCE_USED);
+        copy_destroy(c);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(the_start_outlives_every_kind_of_stop),
                                        cmocka_unit_test(a_start_beyond_the_end_gives_up_no_remote_record),
@@ -397,6 +453,7 @@ int main(void) {
                                        cmocka_unit_test(a_snapshot_that_cannot_be_made_comes_from_the_store),
                                        cmocka_unit_test(a_log_without_its_first_snapshot_waits_for_it),
                                        cmocka_unit_test(the_log_notes_what_it_leaves_to_the_store),
-                                       cmocka_unit_test(a_move_keeps_the_remote_part)};
+                                       cmocka_unit_test(a_move_keeps_the_remote_part),
+                                       cmocka_unit_test(a_repeat_is_known_when_only_the_store_has_the_batch)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
