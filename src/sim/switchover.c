@@ -276,7 +276,7 @@ static void check_eras(struct director *d, const struct linked_offsets *eras) {
         for (int32_t p = 0; p < d->l->home->partitions; p++) {
             const struct watch_partition *seen = &d->l->standby->watch.partitions[t][p];
             int64_t probe = d->l->cuts.at[t][p];
-            for (director_begin_wait(d); probe >= seen->batches.n || !seen->batches.at[probe];)
+            for (director_begin_wait(d); probe >= seen->eras_end;)
                 director_wait(d, "L3", "a record to be committed");
 
             if (seen->era <= eras->at[t][p])

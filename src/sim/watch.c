@@ -56,7 +56,7 @@ void watch_begin_anew(struct watch *w) {
         for (int p = 0; p < HISTORY_PARTITIONS; p++) {
             struct watch_partition *known = &w->partitions[t][p];
             known->batches.n = 0;
-            known->end = known->era_start = known->era = 0;
+            known->end = known->eras_end = known->era_start = known->era = 0;
         }
     w->suspended = false;
     w->beginnings++;
@@ -231,17 +231,37 @@ static bool is_suspended(const struct node_view *l, int t) {
     return t < WATCH_CLIENT_TOPICS && (l->w->suspended || l->at->beginnings != l->w->beginnings);
 }
 
-static void note_era(struct watch_partition *p, const uint8_t *batch) {
-    int32_t era = era_of(batch_leader_epoch(batch));
-    if (era < p->era || (era == p->era && batch_base_offset(batch) >= p->era_start)) return;
+/* The offsets [from, to) are committed, and of this leader epoch. */
+static void note_era(struct watch_partition *p, int32_t epoch, int64_t from, int64_t to) {
+    int32_t era = era_of(epoch);
+    if (to > p->eras_end) p->eras_end = to;
+    if (era < p->era || (era == p->era && from >= p->era_start)) return;
     p->era = era;
-    p->era_start = batch_base_offset(batch);
+    p->era_start = from;
+}
+
+int64_t watch_skip_remote(struct watch_partition *p, const struct log *log, int64_t from) {
+    int64_t local_start = log_local_start_offset(log);
+    if (from >= local_start) return from;
+
+    if (from < log_start_offset(log)) from = log_start_offset(log);
+    for (int64_t to; from < local_start; from = to) {
+        int32_t epoch = log_epoch_for_offset(log, from), found;
+        to = from + 1;
+        if (epoch < 0) continue;
+
+        log_epoch_end(log, epoch, &found, &to);
+        ASSERT(to > from);
+        note_era(p, epoch, from, to < local_start ? to : local_start);
+    }
+    return local_start;
 }
 
 static void check_batch(const struct node_view *l, int t, int32_t index, const uint8_t *batch, size_t size) {
     if (damage_remains(l->m, t, index)) return; /* it may have been done during the read */
     if (is_suspended(l, t)) return;
-    note_era(&l->w->partitions[t][index], batch);
+    note_era(&l->w->partitions[t][index], batch_leader_epoch(batch), batch_base_offset(batch),
+             batch_last_offset(batch) + 1);
     if (may_fill_a_hole(&l->w->partitions[t][index], batch)) return;
 
     if (watch_is_compacted[t])
@@ -319,7 +339,7 @@ static void check_log(const struct node_view *l, int t, int32_t index, struct lo
     if (damage_remains(l->m, t, index)) return; /* what the repair has written is compared afterwards */
     /* Nobody deletes records of the first topic, so a later start is a gap, too. */
     if (!t && has_gap(l, t, index, *compared, log_start_offset(log))) return;
-    if (*compared < log_local_start_offset(log)) *compared = log_local_start_offset(log);
+    *compared = watch_skip_remote(p, log, *compared);
     for (int64_t next; *compared < mark; *compared = next) {
         next = check_some(l, t, index, log, *compared, mark);
         if (next == *compared) break;

@@ -22,6 +22,7 @@
 #include "sim/client_history.h"
 
 struct cluster;
+struct log;
 struct member;
 
 /* Indexes of watch_topics. Those of the clients come first, and the internal ones follow. */
@@ -48,6 +49,7 @@ struct watch_partition {
     VEC(struct watch_leader) leaders; /* the leader of each epoch that was reported */
     int32_t era;                      /* the newest that a committed batch has (kafka/link/state.h) */
     int64_t era_start;                /* the first such batch */
+    int64_t eras_end;                 /* those two cover the offsets below this one */
 };
 
 /* An epoch of the quorum, as reported by the nodes; 0: not reported. */
@@ -79,6 +81,9 @@ void watch_free(struct watch *w);
 void watch_note(struct cluster *c);
 /* Checks what is new on the node. A difference breaks a promise of the cluster. */
 void watch_look(struct member *m, struct watch_place *at);
+/* Returns the first offset from this one on that the log has on its disk. A batch may go to the store, and
+ * leave every disk, between two looks. So this notes the eras of what it skips. With the log's lock held. */
+int64_t watch_skip_remote(struct watch_partition *p, const struct log *log, int64_t from);
 /* Checks C5. Call it often, because a node that has forgotten a vote may soon have the current epoch
  * again. */
 void watch_quorum(struct member *m);

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/io/sim/sim_disk.h"
 #include "copies.h"
+#include "kafka/link/state.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/control.h"
 #include "node/storage/repair/damage.h"
@@ -15,6 +16,7 @@
 #include "node/storage/directory/move.h"
 #include "node/storage/producers/shared_ids.h"
 #include "node/storage/remote_part.h"
+#include "sim/watch.h"
 
 static const _Atomic bool never;
 
@@ -438,6 +440,19 @@ static void a_repeat_is_known_when_only_the_store_has_the_batch(void **state) {
     }
 }
 
+/* After a promotion, the simulator waits until its watch knows the era of the first new record. */
+static void the_simulator_learns_an_era_that_only_the_store_has(void **state) {
+    struct copy *c = tiered_log();
+    struct watch_partition seen = {0};
+    copy_append(c, era_next(4), 9);
+    drop(c, 25);
+
+    assert_int_equal(watch_skip_remote(&seen, c->l, 3), 25);
+    assert_true(seen.era == 1 && seen.era_start == 22 && seen.eras_end == 25);
+    assert_int_equal(watch_skip_remote(&seen, c->l, 27), 27);
+    copy_destroy(c);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(the_start_outlives_every_kind_of_stop),
                                        cmocka_unit_test(a_start_beyond_the_end_gives_up_no_remote_record),
@@ -454,6 +469,7 @@ int main(void) {
                                        cmocka_unit_test(a_log_without_its_first_snapshot_waits_for_it),
                                        cmocka_unit_test(the_log_notes_what_it_leaves_to_the_store),
                                        cmocka_unit_test(a_move_keeps_the_remote_part),
+                                       cmocka_unit_test(the_simulator_learns_an_era_that_only_the_store_has),
                                        cmocka_unit_test(a_repeat_is_known_when_only_the_store_has_the_batch)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
