@@ -106,6 +106,14 @@ static bool is_same_batch(const uint8_t *a, const uint8_t *b) {
     return batch_compare(batch_print_of(a), batch_print_of(b)) != BATCH_IS_OTHER;
 }
 
+/* Do these batches have the same records at the same offsets, whatever their leader epochs? No CRC covers an
+ * epoch, and after a power cut a log may believe a damaged one. */
+static bool has_same_records(const uint8_t *a, const uint8_t *b) {
+    struct batch_print print = batch_print_of(a);
+    print.leader_epoch = batch_leader_epoch(b);
+    return batch_compare(print, batch_print_of(b)) == BATCH_IS_SAME;
+}
+
 /* A damaged header looks like another history. So a difference counts only if the log has verified its own
  * batch. 0, OE_CORRUPT, an error of the disk, or OE_UNVERIFIED: the repairer is about to verify it. */
 static int confirm_own_batch(struct log *log, int64_t offset) {
@@ -116,7 +124,10 @@ static int confirm_own_batch(struct log *log, int64_t offset) {
     return err;
 }
 
-int compare_batches(struct log *log, const uint8_t *bytes, size_t len, struct mirror_match *match) {
+/* As compare_batches. A batch that differs only in its leader epoch sets *epoch_differs, and counts as agreed
+ * if ignores_epochs. */
+static int match_batches(struct log *log, const uint8_t *bytes, size_t len, bool ignores_epochs,
+                         struct mirror_match *match, bool *epoch_differs) {
     *match = (struct mirror_match){.agreed = -1, .differs = -1, .lost = -1, .next = -1};
 
     for (size_t at = 0; at < len;) {
@@ -146,12 +157,23 @@ int compare_batches(struct log *log, const uint8_t *bytes, size_t len, struct mi
         if (err && err != OE_CORRUPT) return err;
 
         if (!err && lost) match->lost = batch_base_offset(own);
-        if (err || is_same_batch(own, other))
+        bool agrees = err || is_same_batch(own, other);
+        if (!agrees && has_same_records(own, other)) {
+            *epoch_differs = true;
+            agrees = ignores_epochs;
+        }
+
+        if (agrees)
             match->agreed = match->next;
         else
             match->differs = batch_base_offset(own);
     }
     return 0;
+}
+
+int compare_batches(struct log *log, const uint8_t *bytes, size_t len, struct mirror_match *match) {
+    bool epoch_differs = false;
+    return match_batches(log, bytes, len, false, match, &epoch_differs);
 }
 
 enum history compare_history(struct log *log, const uint8_t *bytes, size_t len) {
@@ -212,6 +234,7 @@ bool comparison_update(struct comparison *c, const struct replica *p, int32_t ep
     if (!c->running) return false;
 
     c->kind = mirrored ? COMPARES_MIRROR : COMPARES_TO_JOIN;
+    c->epoch_differs = false;
     c->offset = c->agreed = mirrored ? compare_begin(log, log_high_watermark(log), c->round)
                                      : window_start(log, log_end_offset(log), JOIN_BYTES, c->round);
     return true;
@@ -292,6 +315,9 @@ static void excuse_gaps(struct comparison *c, const struct log *log, int64_t dif
     if (differs >= 0 && differs < high_watermark) c->leader_differs = true;
     if (later_epoch >= 0 && later_epoch < high_watermark) c->leader_differs = true;
 
+    /* It may be no damage: a producer can send the same batch again after an unclean election. */
+    if (c->epoch_differs) c->leader_differs = true;
+
     if (!c->leader_differs && c->offset >= high_watermark && c->agreed < high_watermark)
         c->agreed = high_watermark;
 }
@@ -301,7 +327,7 @@ int comparison_take(struct comparison *c, const struct replica *p, const uint8_t
     struct log *log = p->log;
     struct mirror_match match;
     *cut = -1;
-    int err = compare_batches(log, bytes, len, &match);
+    int err = match_batches(log, bytes, len, c->kind == COMPARES_CUT, &match, &c->epoch_differs);
     if (err || match.damaged) return err ? err : OE_MALFORMED;
 
     if (c->kind == COMPARES_ALL && has_more_records(log, c->offset, bytes, len)) c->leader_lacks = true;
@@ -315,11 +341,14 @@ int comparison_take(struct comparison *c, const struct replica *p, const uint8_t
         excuse_gaps(c, log, match.differs, find_later_epoch(log, c->agreed, bytes, len));
 
     int64_t end = log_end_offset(log), unconfirmed = unconfirmed_from(c, p);
+    bool is_over = c->agreed >= end || (c->offset >= end && unconfirmed >= end);
     if (c->round && match.lost >= 0)
         *cut = match.lost; /* the logs may part within the leader's hole */
     else if (match.differs >= 0)
         *cut = match.differs < unconfirmed ? match.differs : unconfirmed;
-    else if (c->agreed >= end || (c->offset >= end && unconfirmed >= end))
+    else if (is_over && c->kind == COMPARES_CUT && c->epoch_differs)
+        *cut = c->cut_to; /* the logs may differ below it too, so another round follows */
+    else if (is_over)
         comparison_end(c);
     else if (c->offset >= end)
         *cut = unconfirmed;
@@ -328,7 +357,7 @@ int comparison_take(struct comparison *c, const struct replica *p, const uint8_t
 
 void comparison_restart(struct comparison *c) {
     c->round = c->running ? c->round + 1 : 0;
-    c->running = c->done = false;
+    c->running = c->done = c->epoch_differs = false;
 }
 
 void comparison_end(struct comparison *c) {

@@ -66,6 +66,7 @@ struct comparison {
     bool running, done;
     bool leader_lacks;   /* COMPARES_ALL: the leader has removed a record that this log has */
     bool leader_differs; /* COMPARES_CUT: it has another history below this log's high watermark */
+    bool epoch_differs;  /* the leader has the records of one of this log's batches, but in another epoch */
     int round;           /* how often it has cut the log */
     int64_t offset;      /* where the next fetch begins */
     int64_t agreed;      /* below this, the leader has confirmed what was compared */
@@ -81,7 +82,8 @@ bool comparison_update(struct comparison *c, const struct replica *p, int32_t ep
 int32_t comparison_last_epoch(const struct comparison *c, const struct log *log);
 /* Begins a comparison of the kind COMPARES_ALL. The log is not empty. */
 void comparison_begin_all(struct comparison *c, const struct log *log);
-/* Begins a comparison of the kind COMPARES_CUT, for a cut at this offset. */
+/* Begins a comparison of the kind COMPARES_CUT, for a cut at this offset. It confirms the records that the
+ * leader has, also in another epoch. */
 void comparison_begin_cut(struct comparison *c, const struct log *log, int64_t offset);
 /* Takes the leader's batches; leader_start is the first offset that it can send. Sets *cut to where the log
  * must be cut, or to -1. Errors as compare_batches. */

@@ -638,6 +638,12 @@ static int compare_with_leader(struct follow *f, const struct fetch_response_par
     if (c->kind == COMPARES_CUT)
         return cut >= 0 || !c->running ? make_compared_cut(f, r->log_start_offset) : 0;
     if (c->leader_lacks) return settle_doubt(f, false);
+
+    /* Either side may have a damaged epoch, so only the later batches can show a loss. */
+    if (cut >= 0 && c->epoch_differs && f->connection->can_wake && cuts_committed(f, cut)) {
+        comparison_begin_cut(c, f->replica->log, cut);
+        return 0;
+    }
     if (cut >= 0) return truncate_log(f, cut, r->log_start_offset, "the leader has other records there");
 
     /* Apache Kafka takes a comparison for an ordinary fetch. It sends nothing at its log end, so what lies

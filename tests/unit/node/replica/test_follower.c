@@ -187,6 +187,70 @@ static void a_last_batch_with_an_impossible_epoch_is_fetched_again(void **state)
     assert_int_equal(loss_at(w, 3).to, 0);
 }
 
+/* Each node has `batches` committed batches, in epoch 1 from the third on. On this node damage lowers the
+ * epoch of the third, and no file contradicts that, as after a power cut. */
+static void lower_an_epoch(struct world *w, int32_t id, int batches) {
+    static const char segment[] = "/d/t-0/00000000000000000000.log";
+    enum { LAST_BYTE_OF_EPOCH = 15 };
+    struct sim_disk *disk = w->peers[id - 1].disk;
+    begin(w);
+    append_some(w, 1, 2);
+    catch_up(w);
+    elect(w, 2, all, 3);
+    append_some(w, 2, batches - 2);
+    catch_up(w);
+
+    size_t size;
+    stop(w, id, false);
+    sim_disk_bytes(disk, segment, &size);
+    sim_disk_flip(disk, segment, size / (size_t)batches * 2 + LAST_BYTE_OF_EPOCH, 0);
+    sim_disk_remove(disk, "/d/t-0/leader-epoch-checkpoint");
+    remove_manifest(w, id);
+    start(w, id);
+    assert_int_equal(log_epoch_for_offset(replica_at(w, id)->log, 2), 0);
+    assert_int_equal(mark_at(w, id), batches);
+}
+
+/* Node 1 leads alone, and node 3 follows it until their logs are equal. Returns the loss that it reports. */
+static struct lost_records rejoin_node_1(struct world *w) {
+    elect(w, 1, all, 1);
+    w->peers[2].follow->connection->can_wake = true; /* the leader is ottla */
+    for (int i = 0; i < 20; i++) fetch_by(w, 3, NULL);
+    assert_true(same_logs(w, 1, 3));
+    return loss_at(w, 3);
+}
+
+/* The last epochs agree, so only the comparison of batches finds it. */
+static void a_batch_with_a_lowered_epoch_is_no_loss(void **state) { /* */
+    lower_an_epoch(*state, 3, 4);
+    assert_int_equal(rejoin_node_1(*state).to, 0);
+}
+
+static void a_last_batch_with_a_lowered_epoch_is_no_loss(void **state) { /* */
+    lower_an_epoch(*state, 3, 3);
+    assert_int_equal(rejoin_node_1(*state).to, 0);
+}
+
+static void a_lowered_epoch_of_the_leader_is_no_loss(void **state) { /* */
+    lower_an_epoch(*state, 1, 4);
+    assert_int_equal(rejoin_node_1(*state).to, 0);
+}
+
+static void a_lowered_epoch_hides_no_loss_behind_it(void **state) { /* */
+    struct world *w = *state;
+    lower_an_epoch(w, 3, 5);
+    struct log *log = replica_at(w, 1)->log;
+    log_lock(log);
+    assert_int_equal(log_truncate_to(log, 4, WALL_MS), 0);
+    log_unlock(log);
+    elect(w, 1, all, 1);
+    append_some(w, 1, 1);
+
+    struct lost_records lost = rejoin_node_1(w);
+    assert_int_equal(lost.from, 4);
+    assert_int_equal(lost.to, 5);
+}
+
 static void a_former_leader_gives_up_what_nobody_has(void **state) { /* */
     struct world *w = *state;
     begin(w);
@@ -578,6 +642,10 @@ int main(void) {
         TEST(a_log_that_lacks_files_saves_what_its_leader_lacks),
         TEST(a_log_without_its_beginning_saves_what_its_leader_lacks),
         TEST(a_last_batch_with_an_impossible_epoch_is_fetched_again),
+        TEST(a_batch_with_a_lowered_epoch_is_no_loss),
+        TEST(a_last_batch_with_a_lowered_epoch_is_no_loss),
+        TEST(a_lowered_epoch_of_the_leader_is_no_loss),
+        TEST(a_lowered_epoch_hides_no_loss_behind_it),
         TEST(a_former_leader_gives_up_what_nobody_has),
         TEST(a_log_that_was_closed_meanwhile_is_cut),
         TEST(nothing_is_cut_by_the_high_watermark),
