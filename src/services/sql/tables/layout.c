@@ -233,6 +233,49 @@ static void find_key_ids(struct sql_layout *layout, const struct sql_sample *sam
     if (!ok) layout->key_ids_n = 0;
 }
 
+static bool has_value_beginning_with(const struct sql_bound *bound, const char *characters) {
+    for (int i = 0; i < bound->values_n; i++) {
+        struct kstr text = bound->values[i].text;
+        if (text.len > 0 && strchr(characters, text.s[0])) return true;
+    }
+    return false;
+}
+
+/* Judges by the schema's text, because a registry can have too many schemas to parse for one lookup. */
+static bool may_show_value(const struct registry_schema *schema, const struct sql_bound *bound) {
+    enum schema_type type = registry_type(schema->type);
+    const char *text = schema->text;
+    const char *members = type == SCHEMA_AVRO ? "\"fields\"" : "\"properties\"";
+
+    if (type == SCHEMA_PROTOBUF || (text[0] == '{' && strstr(text, members)))
+        return has_value_beginning_with(bound, "{[");
+    if (!strcmp(text, "\"int\"") || !strcmp(text, "\"long\""))
+        return has_value_beginning_with(bound, "-0123456789");
+    return true;
+}
+
+bool sql_layout_add_unseen_key_ids(struct sql_layout *layout, const struct sql_bound *bound,
+                                   struct arena *arena) {
+    size_t subjects_n;
+    const char **subjects = registry_names(layout->registry, NAMES_SUBJECTS, NULL, &subjects_n);
+    bool has_all = true;
+
+    for (size_t i = 0; i < subjects_n; i++) {
+        const struct registry_version *const *versions;
+        size_t n = registry_versions(layout->registry, subjects[i], &versions);
+        for (size_t k = 0; k < n; k++) {
+            int known_n = layout->key_ids_n;
+            if (!may_show_value(versions[k]->schema, bound)) continue;
+            if (add_key_id(layout, layout->registry, versions[k], arena)) continue;
+
+            layout->key_ids_n = known_n;
+            has_all = false;
+        }
+    }
+    free(subjects);
+    return has_all;
+}
+
 static void find_schemas(struct sql_layout *layout, const struct sql_sample *sample,
                          const struct registry *registry) {
     char name[SUBJECT_MAX];

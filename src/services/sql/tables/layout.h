@@ -64,5 +64,9 @@ int sql_layout_build(struct sql_layout *layout, const struct sql_sample *sample,
                      const struct sql_declared_columns *declared, struct registry *registry,
                      const struct sql_error *registry_error, struct arena *arena, struct sql_error *error);
 void sql_layout_free(struct sql_layout *layout);
+/* For a layout with key ids, if records that were not sampled may have others. Adds the registry's other ids
+ * of Avro's "string". Returns false if a further schema could show a key as one of the bound's values. */
+bool sql_layout_add_unseen_key_ids(struct sql_layout *layout, const struct sql_bound *bound,
+                                   struct arena *arena);
 
 #endif

@@ -77,8 +77,10 @@ static bool write_key_forms(const struct sql_layout *layout, struct kstr text, s
 
 /* Under most schemas, many strings of bytes are shown as the same key. So are those that a string shows as
  * U+FFFD, and those that no schema decodes are shown as \x. */
-static bool has_known_forms(const struct sql_layout *layout, const struct sql_bound *bound) {
+static bool has_known_forms(const struct sql_table *table, const struct sql_bound *bound) {
+    const struct sql_layout *layout = table->layout;
     if (!layout->key.schema) return true;
+    if (table->pinned) return false; /* a stream may have nobody to warn, so it decodes every key */
 
     for (int i = 0; i < bound->values_n; i++) {
         struct kstr text = bound->values[i].text;
@@ -89,8 +91,40 @@ static bool has_known_forms(const struct sql_layout *layout, const struct sql_bo
     return layout->key_ids_n > 0;
 }
 
-static bool narrow_keys(struct sql_selection *selection, const struct sql_layout *layout,
+static bool has_key_id(const struct sql_layout *layout, int32_t id) {
+    for (int i = 0; i < layout->key_ids_n; i++)
+        if (layout->key_ids[i] == id) return true;
+    return false;
+}
+
+/* The sample does not note the schemas that headers name, and may have grown since the layout was built. */
+static bool may_have_other_ids(const struct sql_table *table) {
+    const struct sql_sample *sample = table->sample;
+    mutex_lock(table->sample_lock);
+    bool may = sample->has_schema_header || sql_sample_count_unread(sample, table->topic) > 0;
+    for (int i = 0; i < sample->key_ids_n; i++) may |= !has_key_id(table->layout, sample->key_ids[i]);
+    mutex_unlock(table->sample_lock);
+    return may;
+}
+
+/* Reading the whole topic instead would make lookups slow because of a schema that it hardly ever uses. */
+static void warn_of_other_schemas(const struct sql_table *table) {
+    struct sql_error report;
+    sql_fail(&report, "01000",
+             "the lookup in topic \"%s\" finds only keys that are Avro strings or plain text, and misses any "
+             "that were written with another of the registry's schemas",
+             table->topic->name);
+    sql_add_hint(&report, "A condition on concat(_key) reads every record.");
+    sql_warnings_add(table->warnings, &report);
+}
+
+static bool narrow_keys(struct sql_selection *selection, const struct sql_table *table,
                         const struct sql_bound *bound) {
+    struct sql_layout widened = *table->layout, *layout = &widened;
+    if (layout->key.schema && may_have_other_ids(table) &&
+        !sql_layout_add_unseen_key_ids(layout, bound, &selection->arena))
+        warn_of_other_schemas(table);
+
     int forms_n = count_key_forms(layout), n = 0;
     struct kstr *keys =
         arena_calloc(&selection->arena, (size_t)bound->values_n * (size_t)forms_n, sizeof *keys);
@@ -115,10 +149,10 @@ static bool apply_bound(struct sql_selection *selection, const struct sql_table 
                         const struct sql_bound *bound) {
     int own = bound->column - table->layout->fields_n;
 
-    if (own == SQL_OWN_KEY && bound->comparison == SQL_EQUAL && has_known_forms(table->layout, bound)) {
+    if (own == SQL_OWN_KEY && bound->comparison == SQL_EQUAL && has_known_forms(table, bound)) {
         selection->tests_records = true;
         selection->is_exact = false;
-        return narrow_keys(selection, table->layout, bound);
+        return narrow_keys(selection, table, bound);
     }
     if (table->is_latest || own < SQL_OWN_PARTITION || own > SQL_OWN_TIMESTAMP) {
         selection->is_exact = false;
