@@ -23,6 +23,7 @@
 #include "base/mem.h"
 #include "services/collect/delivery.h"
 #include "services/collect/exporter.h"
+#include "services/collect/syslog/syslog.h"
 
 enum {
     LINGER_MS = 200, /* between two commits, unless the batch is full */
@@ -52,6 +53,7 @@ struct agent {
     struct agent_batch batch;
     int64_t unrepeatable; /* records in it from inputs without a state */
     bool has_connected, is_stopping;
+    char *receiving_path;                 /* NULL until the folder is locked */
     int64_t commit_due_ms, keep_alive_ms; /* monotonic */
 
     /* while something fails */
@@ -326,12 +328,38 @@ static int try_first_connect(struct agent *a) {
     return is_other ? reopen_inputs(a) : 0;
 }
 
+/* No sender repeats a syslog message, so a file tells the next start that this run did not end in order. */
+static void mark_receiving(struct agent *a) {
+    const struct agent_options *o = a->options;
+    a->receiving_path = xasprintf("%s/" STORE_RECEIVING_FILE, o->state_folder);
+
+    bool was_marked = !fs_stat(fs_real(), a->receiving_path, &(struct fs_stat){0});
+    if (was_marked)
+        LOG_WARN("collect", "the last run was killed or has failed, so the syslog messages that it had "
+                            "received and not yet committed may be lost. Senders do not repeat them");
+
+    bool receives = false;
+    for (int i = 0; i < o->openers_n; i++) receives |= !strcmp(o->openers[i].name, SYSLOG_INPUT_NAME);
+    if (was_marked && !receives) (void)fs_unlink(fs_real(), a->receiving_path);
+    if (!was_marked && receives && fs_write_atomic(fs_real(), a->receiving_path, "", 0))
+        LOG_WARN("collect", "cannot write %s, so the next start will not report lost syslog messages",
+                 a->receiving_path);
+}
+
+/* err: of the start or the loop. After a stop, conclude() reports what is lost. */
+static void unmark_receiving(struct agent *a, int err) {
+    bool has_failed_while_running = err && err != OE_CLOSED && a->status_due_ms;
+    if (a->receiving_path && !has_failed_while_running) (void)fs_unlink(fs_real(), a->receiving_path);
+    free(a->receiving_path);
+}
+
 /* The inputs are opened before the cluster is asked, so that their errors show at once. */
 static int start(struct agent *a) {
     const struct agent_options *o = a->options;
     int err = agent_store_open(o->state_folder, o->topic, o->host, &a->store, a->error);
     if (err) return err;
 
+    mark_receiving(a);
     delivery_init(&a->delivery, o->client, o->request_timeout_ms, o->topic, o->offsets_topic,
                   agent_store_id(a->store), o->stop_fd);
     status_init(&a->status, o->topic, agent_store_id(a->store));
@@ -388,7 +416,8 @@ int agent_run(const struct agent_options *options, struct strbuf *error) {
     if (!err) err = run_loop(&a);
     supervisor_tell("STOPPING=1");
     if (a.status_due_ms) publish_status(&a);
-    err = conclude(&a, err);
+    int result = conclude(&a, err);
+    unmark_receiving(&a, err);
 
     exporter_stop(a.exporter);
     for (int i = 0; i < a.inputs_n; i++) a.inputs[i]->close(a.inputs[i]);
@@ -397,5 +426,5 @@ int agent_run(const struct agent_options *options, struct strbuf *error) {
     agent_store_close(a.store);
     agent_batch_free(&a.batch);
     strbuf_free(&a.why);
-    return err;
+    return result;
 }

@@ -2,6 +2,7 @@
  *
  *   state.0, state.1   the states with even and odd numbers
  *   committed          the tag of the last state that is known to be committed
+ *   receiving          exists while an agent may have syslog messages that are only in its memory
  *   lock, status.json
  *
  * A state is text:

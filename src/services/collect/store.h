@@ -8,6 +8,7 @@
 #include "services/collect/input.h"
 
 #define STORE_LOCK_FILE "lock"
+#define STORE_RECEIVING_FILE "receiving"
 #define STORE_STATUS_FILE "status.json"
 #define STORE_LOST_COMMITS "the cluster has lost commits of this agent, and their records may be gone too"
 
