@@ -57,7 +57,7 @@ def subscriptions():
         write(service, "t", [{"n": 1}, {"n": 2}], now=PAST)
 
         # From the end. While it waits, the only place for statements is free.
-        send_query(c, "subscribe select n, _partition from t where n % 2 = 1")
+        send_query(c, "subscribe with (start = latest) select n, _partition from t where n % 2 = 1")
         equal([name for name, _, _ in pgwire.columns_of(receive(c, "T")[0])], ["n", "_partition"], "the columns")
         write(service, "t", [{"n": 3}, {"n": 4}, {"n": 5}], partition=1)
         equal(next_rows(c, 2), ["3|1", "5|1"], "the first rows")
@@ -96,7 +96,7 @@ def subscriptions_outlast_the_time_limit():
         service.create("t")
         write(service, "t", [{"n": 1}])
         wait_for(lambda: not c.query("select 10 / n from t").error, "the engine, whose start would count for the first step")
-        send_query(c, "subscribe select 10 / n from t")
+        send_query(c, "subscribe with (start = latest) select 10 / n from t")
         receive(c, "T")
         sql.fails(other, "select pg_sleep(100)", "57014")
 
@@ -249,6 +249,7 @@ def windows_and_late_records():
         for name, rows in wanted.items():
             wait_for_rows(c, name, len(rows))
         send_query(follower, "subscribe select date_trunc('hour', _timestamp), count(*) from t group by 1")
+        receive(follower, "N")  # it skips the earlier records
         receive(follower, "T")
 
         # Their windows have closed: they are counted, and change nothing.

@@ -125,7 +125,7 @@ def odd_records_change_no_type():
         start(service, c, "q", "select n from t left join latest.sizes on size = n")
         start(service, c, "hopped", "select max(n) from t, hop(_timestamp, '2 s', '1 s') w group by w")
         send_query(follower, "subscribe select n from t")
-        equal(follower.receive()[0], "T", "the first message")
+        equal([follower.receive()[0] for _ in range(2)], ["N", "T"], "the first messages")
         wait_for_rows(c, "q", 1)
 
         # The odd records are the majority, also for a new worker.

@@ -1,4 +1,4 @@
-"""CREATE CONTINUOUS QUERY warns if the target can keep rows that are out of date."""
+"""CREATE CONTINUOUS QUERY warns if the target can keep rows that are out of date, and SUBSCRIBE says what it skips."""
 
 from lib import sql
 from lib.case import case, equal, main
@@ -37,6 +37,22 @@ def rows_may_stay_in_the_target():
             said = [notice["M"] for notice in answer.notices if "keeps" in notice["M"] or "_key" in notice["M"]]
             equal([words in text for text in said if words] or said, [True] if words else [], f"the warnings of {query}")
             c.query("DROP CONTINUOUS QUERY q")
+
+
+@case(needs=())
+def a_subscription_says_that_it_skips_records():
+    with sql.alone() as service, service.connect() as c:
+        def notices(options):
+            answer = c.query(f"BEGIN; DECLARE c CURSOR FOR SUBSCRIBE {options} SELECT _value FROM t; ROLLBACK")
+            equal(answer.error, {}, f"the error with {options!r}")
+            return [notice["M"] for notice in answer.notices]
+
+        service.create("t")
+        equal(notices(""), [], "the notices for an empty topic")
+        service.append("t", 0, [(b"a", b'{"n":1}', ())])
+        equal(['skips the earlier records of topic "t"' in text for text in notices("")], [True], "the notices without a start")
+        for start in ("latest", "earliest", "0 seconds ago"):
+            equal(notices(f"WITH (start = '{start}')"), [], f"the notices with the start {start}")
 
 
 if __name__ == "__main__":

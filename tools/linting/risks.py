@@ -10,7 +10,7 @@ RISKS, FAILURES = "docs/reference/known-risks.md", "tests/open-failures"
 
 # The rows under each heading of the page. These numbers may only fall.
 OWN = "ottla's own"
-ROWS = {"Shared with Apache Kafka": 32, OWN: 39, "Mixed clusters": 15}
+ROWS = {"Shared with Apache Kafka": 32, OWN: 38, "Mixed clusters": 15}
 
 
 def rows_by_part(page: str) -> dict[str, list[tuple[int, list[str]]]]:

@@ -82,7 +82,7 @@ def delete_the_guest(judge):
         text = neighbours.new_text()
         world.admin.write("orders", text)
         wait_for(neighbours.arrives(world, "mine", text), "the guest's query to run", TIMEOUT, 0.2)
-        sql.socket.sendall(pgwire.message("Q", pgwire.text("COPY (SUBSCRIBE SELECT _value FROM orders) TO STDOUT")))
+        sql.socket.sendall(pgwire.message("Q", pgwire.text("COPY (SUBSCRIBE WITH (start = latest) SELECT _value FROM orders) TO STDOUT")))
         sql.receive()
 
         said = world.admin.must("user", "delete", GUEST)

@@ -142,11 +142,14 @@ int sql_stream_seek(struct sql_stream *stream, const char *start, struct sql_err
     return err;
 }
 
-bool sql_stream_starts_midway(const struct sql_stream *stream, struct sql_error *notice) {
-    bool skips_records = false;
+bool sql_stream_skips_records(const struct sql_stream *stream) {
     for (int i = 0; i < stream->places.n && i < stream->topic->partitions_n; i++)
-        skips_records |= stream->places.at[i].needed > stream->topic->partitions[i].start;
-    if (!skips_records || !stream->windows.window.field) return false;
+        if (stream->places.at[i].needed > stream->topic->partitions[i].start) return true;
+    return false;
+}
+
+bool sql_stream_starts_midway(const struct sql_stream *stream, struct sql_error *notice) {
+    if (!sql_stream_skips_records(stream) || !stream->windows.window.field) return false;
 
     sql_fail(notice, "00000", "the first windows of \"%s\" will lack the records before the query's start",
              stream->windows.window.field);

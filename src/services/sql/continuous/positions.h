@@ -19,7 +19,9 @@ int sql_read_durations(const struct jvalue *statement, struct sql_stream_query *
                        struct sql_error *error);
 /* Gives the stream all partitions, from "latest", "earliest", a timestamp, or an interval with "ago". */
 int sql_stream_seek(struct sql_stream *stream, const char *start, struct sql_error *error);
-/* Right after that: may the first windows lack earlier records? It then fills in the notice. */
+/* Right after that: does the topic have records before the start? */
+bool sql_stream_skips_records(const struct sql_stream *stream);
+/* Likewise: may the first windows lack earlier records? It then fills in the notice. */
 bool sql_stream_starts_midway(const struct sql_stream *stream, struct sql_error *notice);
 
 /* Stores the places that have changed together with the rows of the tables' transaction. */

@@ -182,15 +182,32 @@ static void advise_psql(const struct sql_portal *portal) {
             sql_session_notify(portal->session, "NOTICE", &notice);
 }
 
+/* A subscription stores no offsets, so its user may wrongly expect it to continue an earlier one. The message
+ * has the advice, because many clients show no hint. */
+static void tell_default_start(const struct sql_portal *portal, const struct sql_stream *stream) {
+    struct sql_error notice;
+    sql_fail(&notice, "00000",
+             "the subscription begins now, and skips the earlier records of topic \"%s\"; to include them, "
+             "write SUBSCRIBE WITH (start = 'earliest'), or give a time as the start",
+             stream->topic->name);
+    sql_add_hint(&notice,
+                 "A subscription never continues an earlier one; a continuous query keeps its place. "
+                 "With start = 'latest' there is no such notice.");
+    sql_session_notify(portal->session, "NOTICE", &notice);
+}
+
 static int run_subscribe(struct sql_portal *portal, struct sql_error *error) {
     struct sql_stream *stream = &((struct subscription *)portal->own)->stream;
     stream->query.parameters = portal->parameters.values;
-    if (sql_transaction_note_read(portal->session, error) ||
-        sql_stream_seek(stream, node_text(portal->statement.node, "start"), error))
+    const char *start = node_text(portal->statement.node, "start");
+    if (sql_transaction_note_read(portal->session, error) || sql_stream_seek(stream, start, error))
         return OE_INVALID;
 
     struct sql_error notice;
-    if (sql_stream_starts_midway(stream, &notice)) sql_session_notify(portal->session, "NOTICE", &notice);
+    if (sql_stream_starts_midway(stream, &notice))
+        sql_session_notify(portal->session, "NOTICE", &notice);
+    else if (!start && sql_stream_skips_records(stream))
+        tell_default_start(portal, stream);
 
     /* Other statements send these after their last row. */
     for (struct sql_warning warning;
