@@ -160,7 +160,9 @@ def apache_kafka_is_said_to_lack_the_rule() -> None:
             check("runs Apache Kafka" in ottla(broker, *why), "the reason")
             grant(broker, "bob", "all topic __ottla_connect_configs --deny")
             ottla(broker, *why, status=1)
-            check("warning" not in run(["sh", "-c", command.replace("create", "update"), "sh", *settings]), "the advice does not help")
+            said = run(["sh", "-c", command.replace("create", "update"), "sh", *settings])
+            warnings = [line for line in said.splitlines() if "warning" in line]
+            check(len(warnings) == 1 and "connection.password is stored" in warnings[0], f"the advice does not help: {said}")
 
 
 @case(seconds=300, needs=("java",))
