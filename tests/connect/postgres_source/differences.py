@@ -1,5 +1,6 @@
 """The manual's table of differences from Debezium is the only list of them. This says which records each of its rows is about."""
 
+import base64
 import json
 import pathlib
 import re
@@ -84,9 +85,22 @@ def shapes_and_vectors(d):
     return name_of(d) in ("box", "circle", "line", "lseg", "path", "polygon", "int2vector", "oidvector") and is_text(d.our_schema)
 
 
+def placeholder_of_array(items):
+    """As the manual describes it for items of this schema, in Connect's JSON. None: they can hold the text."""
+    data = PLACEHOLDER.encode()
+    if items.get("type") == "boolean":
+        return [bit == "1" for byte in data for bit in f"{byte:08b}"]
+    if items.get("name") == "org.apache.kafka.connect.data.Decimal":
+        return [base64.b64encode(bytes([byte])).decode() for byte in data]
+    if items.get("name") == "io.debezium.data.VariableScaleDecimal":
+        return [{"scale": 0, "value": base64.b64encode(data).decode()}]
+    return None if items.get("type", "string") == "string" else list(data)
+
+
 @row("sends null for")
 def unchanged_arrays(d):
-    return d.theirs is None and d.ours and (PLACEHOLDER in str(d.ours) or d.ours == list(PLACEHOLDER.encode()))
+    spelled = placeholder_of_array(d.our_schema.get("items", {}))
+    return d.theirs is None and (d.ours == spelled if spelled else PLACEHOLDER in str(d.ours))
 
 
 @row("does not fit its column's schema")
