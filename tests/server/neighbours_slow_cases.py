@@ -13,14 +13,15 @@ from unittest import mock
 from lib import wire
 from lib.broker import Broker, free_port
 from lib.case import Skip, case, check, equal, main, wait_for
-from lib.disks import TIMEOUT, await_produce, create, error_of, produce, produce_fields, values
+from lib.disks import STORAGE_ERROR, TIMEOUT, await_produce, create, error_of, produce, produce_fields, values
 from lib.records import batch
+from stress_cases import ALLOWED
 
 MB = 1 << 20
 LARGE = bytes(600_000)  # two of them do not fit into 1 MiB
 
-# A call on a segment waits while $STALLS has the file <call>-<partition>, and says so in that file. The relay's alarm never rings, so
-# a loop goes on only if its thread hands it over.
+# A call on a segment waits while $STALLS has the file <call>-<partition>, and says so in that file. Without $ALARM the relay's alarm
+# never rings, so a loop goes on only if its thread hands it over.
 SLOW_DISK = """
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -105,7 +106,8 @@ ssize_t pwritev64(int fd, const struct iovec *parts, int n, off64_t at) {
 }
 
 int timerfd_settime(int fd, int how, const struct itimerspec *to, struct itimerspec *old) {
-    return !to->it_value.tv_sec && to->it_value.tv_nsec < 50000000 ? 0 : REAL(timerfd_settime)(fd, how, to, old);
+    int is_alarm = !to->it_value.tv_sec && to->it_value.tv_nsec < 50000000;
+    return is_alarm && !getenv("ALARM") ? 0 : REAL(timerfd_settime)(fd, how, to, old);
 }
 """
 
@@ -157,6 +159,29 @@ def first_writes_and_rolls() -> None:
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=TIMEOUT) as answer:
             (stall,) = re.findall(r"^ottla_network_longest_stall_seconds\S* (\S+)$", answer.read().decode(), re.M)
         check(float(stall) > 0, f"the longest stall is {stall}")
+
+
+@case(seconds=200, needs=())
+def a_deletion_overtakes_a_first_write() -> None:
+    """The write waits for the name of its directory, which a deleted topic still has, until its own topic is deleted too."""
+    with mock.patch.dict(os.environ, ALARM="1"), node() as (broker, c), contextlib.ExitStack() as stack:
+        old, new = (stack.enter_context(wire.Connection(broker.bootstrap, seconds=TIMEOUT)) for _ in range(2))
+
+        def delete() -> None:
+            equal(c.call("DeleteTopics", 3, topicNames=["t"], timeoutMs=60000)["responses"][0]["errorCode"], 0, "the deletion")
+
+        create(c, "t")
+        with stalled(broker, "create", "t") as flag:
+            old.send("Produce", 9, **produce_fields("t", batch([b"keeps the name taken"])))
+            wait_for(flag.read_text, "the old topic's write to wait for the disk", TIMEOUT)
+            delete()
+            create(new, "t")
+
+            new.send("Produce", 9, **produce_fields("t", batch([b"overtaken"])))
+            create(c, "later")  # the only loop has read the write by now
+            delete()
+            error = error_of(new.receive())
+        check(error in ALLOWED - {0, STORAGE_ERROR}, f"the overtaken write has got the error {error}")
 
 
 @case(seconds=200, needs=())

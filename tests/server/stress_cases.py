@@ -19,15 +19,10 @@ from lib.records import batch
 
 TOPICS = [f"stress-{i}" for i in range(5)]
 RECORDS = batch([b"value %d" % i for i in range(10)], now=1_700_000_000_000)
-ALLOWED = {
-    0,
-    1,
-    3,
-    36,
-    37,
-    100,
-    56,
-}  # none, out of range, unknown topic, exists, partitions, unknown id, storage
+
+# None, out of range, unknown topic, not the leader, exists, partitions, storage, unknown id. A single node of Apache Kafka also says that it is
+# not the leader if a deletion overtakes a request (Partition.appendRecordsToLeader).
+ALLOWED = {0, 1, 3, 6, 36, 37, 56, 100}
 
 
 def partitions_of(answer):
