@@ -37,6 +37,7 @@
 #include "client/login.h"
 #include "client/security.h"
 #include "kafka/wire/kerr.h"
+#include "kafka/wire/probe.h"
 
 enum {
     FIRST_BUFFER = 16 << 10,
@@ -266,7 +267,9 @@ static int put(struct channel *c, struct channel_call *call) {
     struct writer w;
     writer_init(&w, REQUEST_MAX);
     call->correlation = c->next_correlation;
-    int err = client_frame(&w, api, call->version, call->correlation, c->o.client_id, call->request);
+    bool is_probe = call->is_probe && api_may_probe(api) && channel_offers(c, API_DESCRIBE_CAUSES);
+    int err =
+        client_frame(&w, api, call->version, call->correlation, c->o.client_id, is_probe, call->request);
     if (!err) write_raw(&c->out, w.buf, writer_len(&w));
     if (!err && c->o.traffic) {
         counter_add(&c->o.traffic->requests, 1);

@@ -48,6 +48,7 @@ struct channel_call {
     int16_t key;         /* enum api_key */
     int16_t at_most;     /* version; -1: no bound */
     int16_t at_least;    /* version: the lowest that can express the request */
+    bool is_probe;       /* its refusal is expected (kafka/wire/probe.h) */
     const void *request; /* struct of that API */
     int64_t deadline_ms; /* monotonic; INT64_MAX: none. After it the answer is not waited for */
     /* Called exactly once. err 0: body is the response after its header in version `version`; it lies in the

@@ -172,7 +172,12 @@ struct client_attachment *client_attachment(struct client *c) {
     return &c->attachment;
 }
 void client_set_relay(struct client *c, struct client_relay relay) { c->relay = relay; }
-void client_set_probing(struct client *c, bool is_probing) { c->is_probing = is_probing; }
+
+bool client_set_probing(struct client *c, bool is_probing) {
+    bool was_probing = c->is_probing;
+    c->is_probing = is_probing;
+    return was_probing;
+}
 
 const char *client_why(const struct client *c) { return c->why; }
 enum client_failure client_failure(const struct client *c) { return c->failure; }
@@ -392,7 +397,7 @@ const char *client_id_for(const struct client *c, const struct client_connection
 static int exchange_by_relay(struct client *c, struct client_connection *k, const struct client_call *call,
                              int64_t deadline) {
     int32_t node = k == &c->first ? RELAY_ANY_NODE : container_of(k, struct node, connection)->id;
-    int version = c->relay.exchange(c->relay.context, node, call, deadline, c->why);
+    int version = c->relay.exchange(c->relay.context, node, call, c->is_probing, deadline, c->why);
     if (version == OE_CLOSED || version == OE_TIMEOUT) c->unanswered++;
     if (version < 0) return version;
 

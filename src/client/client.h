@@ -43,8 +43,9 @@ struct client_call {
 int client_create(const struct client_options *o, struct client **c);
 void client_destroy(struct client *c); /* NULL is allowed */
 /* Sets whether requests that only describe are sent as probes (kafka/wire/probe.h) from now on. Off by
- * default. */
-void client_set_probing(struct client *c, bool is_probing);
+ * default. Returns the previous setting. A function that is lent a client must restore that, because the
+ * owner may send all its requests as probes. */
+bool client_set_probing(struct client *c, bool is_probing);
 /* For a server that acts for somebody at this address; NULL: for nobody. Requests that the audit log notes
  * then have a client id such as "ottla-web@10.0.0.7". Other requests keep the plain client id, so that its
  * quotas apply. */

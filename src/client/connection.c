@@ -76,8 +76,8 @@ void client_connection_close(struct client_connection *c) {
 
 /* ---- frames ---- */
 
-static int write_frame(struct writer *w, const struct api *api, int16_t version, int32_t correlation,
-                       const char *client_id, bool is_probe, const void *request) {
+int client_frame(struct writer *w, const struct api *api, int16_t version, int32_t correlation,
+                 const char *client_id, bool is_probe, const void *request) {
     struct request_header h;
     request_header_init(&h);
     h.request_api_key = api->key;
@@ -100,11 +100,6 @@ static int write_frame(struct writer *w, const struct api *api, int16_t version,
     int err = api->request->encode(request, w, version);
     writer_patch_i32(w, 0, (int32_t)(writer_total(w) - 4));
     return err ? err : w->err;
-}
-
-int client_frame(struct writer *w, const struct api *api, int16_t version, int32_t correlation,
-                 const char *client_id, const void *request) {
-    return write_frame(w, api, version, correlation, client_id, false, request);
 }
 
 int client_unframe(const struct client_pending *p, const uint8_t *frame, size_t n, void *response,
@@ -202,7 +197,7 @@ int client_send_behind(struct client_connection *c, int16_t key, int16_t version
     writer_init_with(&w, first, sizeof first, REQUEST_MAX);
     int32_t correlation = c->next_correlation;
     bool is_probe = c->is_probing && api_may_probe(api) && is_ottla(c);
-    int err = write_frame(&w, api, version, correlation, c->client_id, is_probe, request);
+    int err = client_frame(&w, api, version, correlation, c->client_id, is_probe, request);
     if (err)
         snprintf(c->why, sizeof c->why, "%s request cannot be written: %s", api->name, oerr_text(err));
     else

@@ -90,7 +90,7 @@ int client_exchange(struct client_connection *c, int16_t key, int16_t version, c
 
 /* Writes the frame of a request: length, header, body. 0 or the writer's error. */
 int client_frame(struct writer *w, const struct api *api, int16_t version, int32_t correlation,
-                 const char *client_id, const void *request);
+                 const char *client_id, bool is_probe, const void *request);
 /* Reads a response's frame without its length. 0, OE_MALFORMED also for another correlation id. */
 int client_unframe(const struct client_pending *p, const uint8_t *frame, size_t n, void *response,
                    struct arena *arena);

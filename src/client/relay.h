@@ -12,8 +12,8 @@ enum { RELAY_ANY_NODE = -1 };
 struct client_relay {
     /* Makes one attempt, and waits until the monotonic deadline. Returns the version that it has used, with
      * the call's response filled in; or an error of client_do, with a sentence in `why`. */
-    int (*exchange)(void *context, int32_t node, const struct client_call *call, int64_t deadline_ms,
-                    char why[CLIENT_WHY_MAX]);
+    int (*exchange)(void *context, int32_t node, const struct client_call *call, bool is_probe,
+                    int64_t deadline_ms, char why[CLIENT_WHY_MAX]);
     void *context;
 };
 

@@ -3,10 +3,11 @@
 import base64
 import pathlib
 import re
+import sys
 import urllib.request
 
 from lib import sasl, wire
-from lib.broker import free_port, ottla_binary
+from lib.broker import Broker, free_port, ottla_binary
 from lib.case import ROOT, case, check, equal, main, run, wait_for
 from lib.connect import TIMEOUT, STRINGS, ConnectNode
 from lib.grants import basic_of, grant
@@ -14,6 +15,9 @@ from lib.messages import write
 from lib.nodes import Nodes
 from lib.web import AUTHORIZER, SCRAM, Web, allow
 from lib.why import Classic, Modern, create, fill, produce, why
+
+sys.path.insert(0, f"{ROOT}/tests/copies")
+from link_cli import command, new_target, states  # noqa: E402  pylint: disable=wrong-import-position
 
 COMMANDS = ("doctor", "cluster health", "alert list", "topic describe t", "group describe g", "find t --key x", "schema list", "why topic t")
 NAMES = {"{topic}": "t", "{group}": "g"}
@@ -46,8 +50,8 @@ def only_what_clients_did() -> None:
             for path in console_views():
                 admins.ask(path)
                 hers.ask(path)
-            for command in COMMANDS:
-                run([ottla_binary(), *command.split(), "-b", broker.bootstrap], status=None)
+            for words in COMMANDS:
+                run([ottla_binary(), *words.split(), "-b", broker.bootstrap], status=None)
             wait_for(lambda: ("ottla-alerts", "Metadata") in refusals("--probes"), "the alerts to look for their topic")
 
             equal(refusals(), set(), "refusals when nothing has happened")
@@ -122,7 +126,7 @@ def fresh_node(**settings: str) -> ConnectNode:
     return ConnectNode({"ottla.sql.listeners": f"PLAINTEXT://127.0.0.1:{free_port()}", **settings})
 
 
-def all_refusals(node: ConnectNode) -> list[str]:
+def all_refusals(node: ConnectNode | Broker) -> list[str]:
     return [event["text"] for event in why(node, "client")["events"]]
 
 
@@ -136,6 +140,22 @@ def first_use_of_each_service() -> None:
             use(node)
             found[use.__name__] = all_refusals(node)
     check(not any(found.values()), f"refusals: {found}")
+
+
+@case(needs=(), seconds=300)
+def copies_of_a_cluster_without_an_authorizer() -> None:
+    """They look for ACLs, share groups and the topics of services, and go on without them."""
+    with fresh_node() as source, new_target().start() as restored, new_target().start() as standby:
+        source.web.create("orders")
+        source.produce("orders", ["x"])
+        Classic(source.broker, "readers", "orders", "setup").join().commit({0: 1})
+
+        command(source, "backup", "create", "--to", source.path("backup"))
+        command(restored, "backup", "restore", "--from", source.path("backup"))
+        command(standby, "link", "create", "dr", "--from", source.bootstrap)
+        wait_for(lambda: states(standby) == {"orders": "following"}, "the mirror", TIMEOUT)
+        command(standby, "link", "promote", "dr")
+        equal([all_refusals(node) for node in (source, restored, standby)], [[], [], []], "refusals")
 
 
 @case(needs=(), seconds=300)

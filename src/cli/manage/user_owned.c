@@ -148,12 +148,12 @@ void owned_list(struct admin *a, const char *user, struct owned *out) {
     *out = (struct owned){.user = user};
 
     /* A feature that is not in use, or a missing right, is no mistake of a client's. */
-    client_set_probing(a->client, true);
+    bool was_probing = client_set_probing(a->client, true);
     list_tokens(a, out);
     list_queries(a, out);
     list_acls(a, out);
     list_quotas(a, out);
-    client_set_probing(a->client, false);
+    client_set_probing(a->client, was_probing);
 }
 
 int owned_check_others(const struct owned *owned) {

@@ -67,10 +67,8 @@ void omissions_warn_of_hidden(struct backup *backup, const struct backup_selecti
                                       &(struct hidden_search){selection, point}};
     struct hidden_topics hidden;
 
-    client_set_probing(admin->client, true);
     int16_t code = hidden_topics_suspect(admin, &wanted, &hidden);
     if (!code) code = hidden_topics_confirm(admin, &hidden);
-    client_set_probing(admin->client, false);
 
     if (code == KERR_SECURITY_DISABLED) return;
     if (code && !hidden_pattern_is_list(selection->topics_text))

@@ -22,10 +22,10 @@ enum { SET_ON_GROUP = 8 }; /* ConfigEntry.ConfigSource */
 static int ask_settings(struct service_cluster *cluster, struct service_list *services, const char *group,
                         struct service_pairs *out, int16_t *code) {
     struct describe_configs_response response;
-    client_set_probing(cluster->admin.client, true);
+    bool was_probing = client_set_probing(cluster->admin.client, true);
     int status =
         config_ask(&cluster->admin, CONFIG_GROUP, (struct kstr[]){kstr_of(group)}, 1, false, &response);
-    client_set_probing(cluster->admin.client, false);
+    client_set_probing(cluster->admin.client, was_probing);
     if (status) return status;
 
     *code = response.results_n == 1 ? response.results->error_code : KERR_UNKNOWN_SERVER_ERROR;

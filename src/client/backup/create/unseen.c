@@ -115,9 +115,7 @@ static bool has_authorizer(struct admin *admin) {
     int32_t n;
     filter.type = ACL_CLUSTER;
 
-    client_set_probing(admin->client, true);
     int16_t code = acl_try(admin, &filter, &rules, &n);
-    client_set_probing(admin->client, false);
     return code != KERR_SECURITY_DISABLED;
 }
 

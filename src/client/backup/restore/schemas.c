@@ -161,9 +161,7 @@ static void warn_of_other_schemas(struct backup *backup, const struct point *poi
     struct admin *admin = &backup->main.admin;
     struct metadata_response response;
 
-    client_set_probing(admin->client, true);
     int status = admin_metadata(admin, names, 1, &response);
-    client_set_probing(admin->client, false);
     if (status || response.topics_n != 1 || response.topics->error_code) return;
 
     const struct point_topic *saved = point_find_topic(point, BACKUP_SCHEMAS_TOPIC);

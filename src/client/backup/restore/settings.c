@@ -1,12 +1,15 @@
 #include "client/backup/restore/settings.h"
 
 #include "api/alter_client_quotas.h"
+#include "api/describe_causes.h"
 #include "api/describe_client_quotas.h"
 #include "api/list_groups.h"
 #include "api/offset_commit.h"
 #include "base/sort.h"
 #include "client/admin/groups/groups.h"
 #include "client/admin/groups/reset.h"
+#include "client/admin/send.h"
+#include "kafka/security/own_names.h"
 #include "kafka/wire/kerr.h"
 
 enum { COMMIT_BY_NAME = 9 };
@@ -87,6 +90,24 @@ static struct offset_commit_request make_commits(struct backup_worker *worker, c
     return request;
 }
 
+/* ottla reports rights without refusing anything, so the restore does not look like a faulty client. False:
+ * a right is missing, or the cluster does not say. */
+static bool is_known_to_be_allowed(struct admin *admin, const struct offset_commit_request *commit) {
+    for (int i = -1; i < commit->topics_n; i++) { /* the group comes first */
+        struct describe_causes_request request;
+        struct describe_causes_response response;
+        describe_causes_request_init(&request);
+        request.rights_on.resource_type = i < 0 ? ACL_GROUP : ACL_TOPIC;
+        request.rights_on.name = i < 0 ? commit->group_id : commit->topics[i].name;
+
+        if (admin_send(admin, API_DESCRIBE_CAUSES, &request, &response) || response.authorized_operations < 0)
+            return false;
+        if (response.ownership == OWNERSHIP_NO_AUTHORIZER) return true;
+        if (!(response.authorized_operations & 1 << ACL_READ)) return false;
+    }
+    return true;
+}
+
 /* Any broker checks the rights before it finds that no topic has the partition -1. */
 static void check_commit_rights(struct backup_worker *worker, void *arg, int index) {
     const struct plan *plan = arg;
@@ -95,6 +116,8 @@ static void check_commit_rights(struct backup_worker *worker, void *arg, int ind
     if (!restores_group(plan, group)) return;
 
     struct offset_commit_request request = make_commits(worker, plan, group);
+    if (is_known_to_be_allowed(&worker->admin, &request)) return;
+
     struct offset_commit_response response;
     for (int i = 0; i < request.topics_n; i++) {
         request.topics[i].partitions_n = 1;

@@ -210,6 +210,7 @@ static void send_on(struct broker_line *line, struct broker_call *call, int64_t 
     call->sent = (struct channel_call){.key = call->key,
                                        .at_least = call->at_least,
                                        .at_most = call->at_most ? call->at_most : -1,
+                                       .is_probe = call->is_probe,
                                        .request = call->request,
                                        .deadline_ms = deadline_ms,
                                        .done = on_answer};

@@ -14,6 +14,7 @@ struct metadata_response;
 struct broker_call {
     int16_t key;
     int16_t at_least, at_most; /* versions; 0: no bound */
+    bool is_probe;             /* its refusal is expected (kafka/wire/probe.h) */
     const void *request;
     struct arena *arena;                    /* for the response and `why` */
     void (*done)(struct broker_call *call); /* from the loop; may be NULL. The task is woken anyway. */

@@ -10,13 +10,16 @@
 
 enum { CALL_MS = 5000, SOURCE_MAX_WAIT_MS = 1000, RESPONSE_MAX = 256 << 20 };
 
-static int exchange(void *context, int32_t node, const struct client_call *asked, int64_t deadline_ms,
-                    char why[CLIENT_WHY_MAX]) {
+static int exchange(void *context, int32_t node, const struct client_call *asked, bool is_probe,
+                    int64_t deadline_ms, char why[CLIENT_WHY_MAX]) {
     const struct link_cluster *cluster = context;
     struct work *w = cluster->work;
     struct link_brokers *brokers = cluster->is_source ? w->source : w->own;
-    struct broker_call call = {
-        .key = asked->key, .at_most = asked->at_most, .request = asked->request, .arena = asked->arena};
+    struct broker_call call = {.key = asked->key,
+                               .at_most = asked->at_most,
+                               .is_probe = is_probe,
+                               .request = asked->request,
+                               .arena = asked->arena};
 
     if (task_is_stopping(w->task)) {
         snprintf(why, CLIENT_WHY_MAX, "the broker is stopping");
@@ -49,6 +52,7 @@ void link_cluster_open(struct link_cluster *cluster, struct work *w, bool is_sou
     int err = client_create(&options, &client);
     ASSERT(!err);
     client_set_relay(client, (struct client_relay){exchange, cluster});
+    client_set_probing(client, true); /* the cluster need not have ACLs, tokens or the topics of services */
 
     cluster->work = w;
     cluster->is_source = is_source;

@@ -54,7 +54,7 @@ static bool is_claim_on_topic(const struct acl_rule *rule) {
 /* NULL: the source does not report it. Without an answer the verb continues, because these are only
  * warnings. */
 static void *ask(struct work *w, int16_t key, const void *request) {
-    struct broker_call call = {.key = key, .request = request, .arena = &w->scratch};
+    struct broker_call call = {.key = key, .is_probe = true, .request = request, .arena = &w->scratch};
     int64_t until_ms = clock_mono_ms() + work_timeout(w, ASK_MS);
     return link_brokers_ask_any(w->source, &call, until_ms) ? NULL : call.response;
 }

@@ -25,9 +25,9 @@ int connect_topic_check_name(const struct connect_worker *worker, const char *to
 /* 0 or Kafka's error code. It is a probe, because a missing topic is then created. */
 static int16_t find_topic(struct admin *admin, const char *topic) {
     struct metadata_response metadata;
-    client_set_probing(admin->client, true);
+    bool was_probing = client_set_probing(admin->client, true);
     int16_t code = ask_topics(admin, (struct kstr[]){kstr_of(topic)}, 1, &metadata);
-    client_set_probing(admin->client, false);
+    client_set_probing(admin->client, was_probing);
 
     if (code) return code;
     return metadata.topics_n == 1 ? metadata.topics->error_code : KERR_UNKNOWN_SERVER_ERROR;
