@@ -9,6 +9,8 @@
  *   the other replica is in sync         | the same
  *   it is the epoch that follows the     | the other replica knows the batch to be committed: one leader has
  *   range                                | then written both
+ *   the log's own bytes are that batch,  | always. A leader may have to repair it before anybody can follow,
+ *   except for the epoch                 | and so before anything is committed
  *
  * The list is then corrected. A mirror's epochs do not say that much, so there the caller must know whom it
  * may ask (R-408).
@@ -137,17 +139,28 @@ static size_t whole_batch(const uint8_t *b, size_t n) {
     return whole && batch_base_offset(b) >= 0 && batch_base_offset(b) < INT64_MAX / 2 ? (size_t)size : 0;
 }
 
+/* Are the range's next bytes this whole batch of another replica, except for their leader epoch? */
+static bool differs_only_in_epoch(const struct repair *r, const uint8_t *b, const struct repair_copy *copy) {
+    size_t size = (size_t)batch_peek(b, BATCH_HEADER), magic_at = BATCH_PREFIX - 1;
+    if (!r->own || copy->bytes == r->own || r->batches.len + size > r->range.size) return false;
+
+    const uint8_t *own = r->own + r->batches.len;
+    return !memcmp(own, b, BATCH_OVERHEAD) && !memcmp(own + magic_at, b + magic_at, size - magic_at);
+}
+
 /* The batch's epoch is not the one that the log has for it. Is it the list that is wrong? */
 static bool overrules_list(const struct repair *r, const uint8_t *b, const struct repair_copy *copy) {
     int64_t last = batch_last_offset(b);
     int32_t its = batch_leader_epoch(b), own = epochs_for_offset(&r->view.epochs, batch_base_offset(b));
-    if (!epoch_fits(r, its) || last >= copy->high_watermark) return false;
+    if (!epoch_fits(r, its)) return false;
 
     /* No checksum covers an epoch, so the batch's successor must not contradict it. */
     const uint8_t *successor = b + batch_peek(b, BATCH_HEADER);
     size_t left = copy->len - (size_t)(successor - copy->bytes);
     if (whole_batch(successor, left) && batch_leader_epoch(successor) < its) return false;
 
+    if (differs_only_in_epoch(r, b, copy)) return true;
+    if (last >= copy->high_watermark) return false;
     if (last < r->high_watermark && (own < 0 || copy->in_sync)) return true;
     return its == r->epoch_after && own == epochs_for_offset(&r->view.epochs, r->range.to - 1);
 }

@@ -239,8 +239,10 @@ const char *copy_read(struct copy *c) {
 static bool take_from(struct repair *r, struct copy *from) {
     uint8_t bytes[FETCH_BYTES];
     int n = from ? fetch(from, repair_next(r), bytes) : 0;
-    return n > 0 && repair_offer(r, &(struct repair_copy){bytes, (size_t)n, INT64_MAX, from->in_sync}) ==
-                        REPAIR_USEFUL;
+    if (n <= 0) return false;
+
+    struct repair_copy copy = {bytes, (size_t)n, from->knows_no_commit ? 0 : INT64_MAX, from->in_sync};
+    return repair_offer(r, &copy) == REPAIR_USEFUL;
 }
 
 static enum txn_report ask_coordinator(void *copy, int64_t producer_id, int16_t epoch) {

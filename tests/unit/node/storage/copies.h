@@ -19,6 +19,7 @@ struct copy {
     struct log_config config;
     struct codec *codec;
     bool in_sync;                     /* as the source of a repair (struct repair_copy) */
+    bool knows_no_commit;             /* the same: its high watermark is 0, as a power cut may leave it */
     enum txn_report coordinator_says; /* about producer 7; the others' transactions are open */
 };
 enum stop { STOP_CLEAN, STOP_KILL, STOP_POWER_CUT };

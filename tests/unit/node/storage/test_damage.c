@@ -1042,6 +1042,37 @@ static void epochs_that_lay_within_the_damage_come_from_a_replica_in_sync(void *
     copy_destroy(whole);
 }
 
+/* Epoch 6 begins at offset 45, and has so many batches. */
+static struct copy *with_late_epochs(int batches) {
+    struct copy *c = copy_create(SEGMENT);
+    copy_append(c, 3, 45);
+    copy_append(c, 6, batches);
+    copy_append(c, 8, BATCHES - 45 - batches);
+    return c;
+}
+
+/* Recovery misses that an epoch began with the damaged batch. If this replica leads, nobody can follow it
+ * before the repair, so no high watermark will ever pass that batch. */
+static void an_uncommitted_copy_corrects_the_epoch_of_the_same_batch(void **state) {
+    for (int batches = 1; batches <= 2; batches++) {
+        struct copy *c = with_late_epochs(batches), *whole = with_late_epochs(batches);
+        copy_stop(c, STOP_POWER_CUT);
+        flip(c, 45, 15, 2);
+        copy_start(c);
+        copy_let_time_pass(c);
+        assert_string_equal(copy_read(c), all_but(45, true));
+        assert_int_equal(log_epoch_for_offset(c->l, 45), 3);
+
+        whole->knows_no_commit = true;
+        copy_repair(c, whole);
+        assert_same_segment(c, whole, 40);
+        assert_stays_repaired(c);
+        assert_int_equal(log_epoch_for_offset(c->l, 45), 6);
+        copy_destroy(c);
+        copy_destroy(whole);
+    }
+}
+
 /* ---- failed writes ---- */
 
 /* Linux forgets the error when the closed file leaves its cache. */
@@ -1206,6 +1237,7 @@ int main(void) {
         cmocka_unit_test(a_raised_epoch_of_the_last_batch_is_not_believed),
         cmocka_unit_test(the_epoch_of_the_batch_with_the_log_start_is_repaired),
         cmocka_unit_test(epochs_that_lay_within_the_damage_come_from_a_replica_in_sync),
+        cmocka_unit_test(an_uncommitted_copy_corrects_the_epoch_of_the_same_batch),
         cmocka_unit_test(a_write_that_failed_in_the_background_is_not_forgotten),
         cmocka_unit_test(after_a_kill_failed_writes_are_not_trusted),
         cmocka_unit_test(what_a_truncation_cuts_is_kept_for_two_weeks),
