@@ -1,5 +1,6 @@
 #include "sim/episodes.h"
 
+#include "base/hashmap.h"
 #include "base/io/clock.h"
 #include "base/io/sim/sim_host.h"
 #include "base/log.h"
@@ -22,6 +23,7 @@ enum {
     SERVE_MS = 3000,
     ELECT_MS = HEAD_START_MS + 20000,
     HEAL_MS = 60000,
+    NOTE_MS = 500,    /* for a new replica's note that it flushes to reach the disk */
     AT_ONCE_MOST = 4, /* harms */
     ENDS_MOST = 3
 };
@@ -78,10 +80,30 @@ static void keep_running(struct episode *e, struct member *m) {
     member_start(m);
 }
 
+/* For F5: which partitions have got other replicas or directories? */
+static void note_placements(struct cluster *c) {
+    for (int t = 0; t < WATCH_TOPICS; t++)
+        for (int32_t index = 0; index < HISTORY_PARTITIONS; index++) {
+            const struct partition *p = cluster_partition(c, watch_topics[t], index);
+            if (!p) continue;
+
+            /* A sum, because their order only says which is preferred. */
+            uint64_t placement = 0;
+            for (int i = 0; i < p->replicas_n; i++)
+                placement +=
+                    hash_bytes(&partition_directories(p)[i], sizeof(struct uuid), (uint64_t)p->replicas[i]);
+
+            struct watch_partition *known = &c->watch.partitions[t][index];
+            if (known->placement != (placement | 1)) known->placed_ms = clock_mono_ms();
+            known->placement = placement | 1;
+        }
+}
+
 static void pass_time(struct episode *e, int64_t ms) {
     int64_t until = clock_mono_ms() + ms;
     do {
         for (int i = 0; i < e->c->members_n; i++) keep_running(e, &e->c->members[i]);
+        note_placements(e->c);
         clock_sleep_ms(ROUND_MS);
     } while (clock_mono_ms() < until);
 }
@@ -147,13 +169,15 @@ static bool await_replacement(struct episode *e) {
     return clock_mono_ms() < until;
 }
 
-/* F5. The leaders must be of the processes that run now. `existed` says which topics were there before.
+/* F5. The leaders must be of the processes that run now. is_settled: the partitions that had had their
+ * replicas for a while when the nodes ended. The others may wait (docs/reference/reliability.md).
  * Returns the topic of a partition that has none, with its index in *index; or NULL. */
-static const char *find_leaderless(struct cluster *c, const bool existed[WATCH_TOPICS], int32_t *index) {
+static const char *find_leaderless(struct cluster *c, bool is_settled[WATCH_TOPICS][HISTORY_PARTITIONS],
+                                   int32_t *index) {
     for (int t = 0; t < WATCH_TOPICS; t++)
-        for (*index = 0; existed[t] && *index < HISTORY_PARTITIONS; ++*index) {
+        for (*index = 0; *index < HISTORY_PARTITIONS; ++*index) {
             const struct partition *p = cluster_partition(c, watch_topics[t], *index);
-            if (!p || (p->leader < 0 && p->adding_n)) continue;
+            if (!p || !is_settled[t][*index] || (p->leader < 0 && p->adding_n)) continue;
             if (p->leader < 0 || !cluster_has_in_isr(c, watch_topics[t], *index, p->leader - 1))
                 return watch_topics[t];
         }
@@ -164,8 +188,13 @@ static const char *find_leaderless(struct cluster *c, const bool existed[WATCH_T
 
 static void leave_one_down(struct episode *e) {
     struct member *m = e->named;
-    bool existed[WATCH_TOPICS];
-    for (int t = 0; t < WATCH_TOPICS; t++) existed[t] = cluster_partition(e->c, watch_topics[t], 0) != NULL;
+    bool is_settled[WATCH_TOPICS][HISTORY_PARTITIONS];
+    note_placements(e->c);
+    for (int t = 0; t < WATCH_TOPICS; t++)
+        for (int i = 0; i < HISTORY_PARTITIONS; i++) {
+            const struct watch_partition *known = &e->c->watch.partitions[t][i];
+            is_settled[t][i] = known->placement && clock_mono_ms() - known->placed_ms >= NOTE_MS;
+        }
 
     end_all(e, some_ending(e, e->c->flushes));
     LOG_INFO("sim", "%s stays down", m->name);
@@ -173,7 +202,7 @@ static void leave_one_down(struct episode *e) {
     m->start_at = INT64_MAX;
     int64_t until = clock_mono_ms() + ELECT_MS;
     int32_t index;
-    for (const char *topic; (topic = find_leaderless(e->c, existed, &index)); pass_time(e, 0))
+    for (const char *topic; (topic = find_leaderless(e->c, is_settled, &index)); pass_time(e, 0))
         if (clock_mono_ms() > until)
             client_history_broken(&e->c->history, "F5: %s-%d has no leader while %s is down", topic, index,
                                   m->name);

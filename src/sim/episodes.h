@@ -19,7 +19,8 @@
  *      and no aborted value. No transaction that has ended holds its last stable offset back.
  *  F5. If all nodes end at once, and one stays down, every partition has a leader within seconds. One that
  *      is gaining a replica may wait: that replica counts among the replicas of R-163, but has no records.
- *      So may one that is created afterwards: until the missing node is fenced, it can become the only member
+ *      So may one that was created or moved just before: its replicas have not noted yet that they flush. And
+ *      so may one that is created afterwards: until the missing node is fenced, it can become the only member
  *      of a new ISR, as in Kafka. */
 #ifndef OTTLA_SIM_EPISODES_H
 #define OTTLA_SIM_EPISODES_H

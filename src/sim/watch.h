@@ -50,6 +50,8 @@ struct watch_partition {
     int32_t era;                      /* the newest that a committed batch has (kafka/link/state.h) */
     int64_t era_start;                /* the first such batch */
     int64_t eras_end;                 /* those two cover the offsets below this one */
+    uint64_t placement;               /* a hash of its replicas and their directories; 0: not seen yet */
+    int64_t placed_ms;                /* when episodes.c first saw that, by its clock */
 };
 
 /* An epoch of the quorum, as reported by the nodes; 0: not reported. */

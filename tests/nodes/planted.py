@@ -196,6 +196,8 @@ SCRIPTED = {
         "src/node/server/partitions/flush_notes.c", "if (notes->topics.count) run_round_soon(notes);", "", "F5"),
     "a failed flush waits for the lock": (
         "src/node/storage/flush.c", "if ((err == OE_IO || err == OE_NOSPC) && !l->deleted) logdir_fail(dir, err);", "", "H"),
+    "the judge wants a leader for a partition that has only just been created": (
+        "src/sim/episodes.c", " && clock_mono_ms() - known->placed_ms >= NOTE_MS;", ";", "F5"),
     "an epoch without a batch takes any tag": (
         "src/node/replica/role.c", "if (has_no_batch || tags_contradict(", "if (tags_contradict(", "P"),
     "the judge gives a long backlog no more time": (
