@@ -4,11 +4,13 @@ import copy
 import os
 import sys
 import tempfile
+import types
 
 from lib.case import ROOT, Skip, case, check, equal, main
 from sweeps import runner
 from sweeps.damage import sweep
-from sweeps.damage.told import ABORTED, COMMITTED, Transaction
+from sweeps.damage.reading import Reader, Wrong
+from sweeps.damage.told import ABORTED, COMMITTED, Log, Record, Transaction
 from sweeps.dice import Dice
 
 sys.path += [os.path.join(ROOT, "tests", "cluster"), os.path.join(ROOT, "tools")]
@@ -46,6 +48,21 @@ def the_judge_finds_wrong_answers():
         dice = Dice(1, {"story": "outage", "halt": "stop", "delete-records": "no", "upgrading": "no"})
         trial = runner.run_trial("damage", used._replace(told=told), dice, os.path.join(folder, "case"), keep=None)
         equal({finding.subject: finding.symptom for finding in trial.findings}, wanted, "the findings")
+
+
+@case(needs=())
+def replicas_may_have_the_true_or_the_flipped_epoch():
+    log, record = Log("plain", "", {}, epochs={7: 11}, flipped_epochs={7: 9}), Record(b"key", b"value", 1)
+    log.add(7, record)
+
+    def is_accepted(epoch):
+        try:
+            Reader.check_record(types.SimpleNamespace(log=log), 7, record, epoch, False, "a fetch")
+        except Wrong:
+            return False
+        return True
+
+    equal([is_accepted(epoch) for epoch in (9, 11, 9, 10)], [True, True, True, False], "the epochs that are accepted")
 
 
 @case(seconds=2400, needs=())

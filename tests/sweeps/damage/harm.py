@@ -94,11 +94,12 @@ def flip_bit(path, data, dice, place, random, log_start):
 
 
 def offsets_with_other_epoch(before, after):
-    """The offsets of the batches whose leader epoch differs between two versions of a segment."""
+    """The offsets of the batches whose leader epoch differs between two versions of a segment, each with its new epoch."""
     epoch, offsets = slice(12, 16), []
     for position, (fields, raw) in zip(batch_positions(before), records.headers_of(before)):
         if raw[epoch] != after[position:][epoch]:
-            offsets += range(fields["baseOffset"], fields["baseOffset"] + fields["lastOffsetDelta"] + 1)
+            flipped = int.from_bytes(after[position:][epoch], "big", signed=True)
+            offsets += [(fields["baseOffset"] + delta, flipped) for delta in range(fields["lastOffsetDelta"] + 1)]
     return offsets
 
 
@@ -186,7 +187,7 @@ def hide_write(path, before, read_back):
 
 class Harm:
     """Damages the files of one node. older: earlier copies of its `disks`. logs: what clients were told, by topic.
-    places and kinds: of what was damaged. flipped_epochs: the log, folder and offset of each record whose epoch has flipped."""
+    places and kinds: of what was damaged. flipped_epochs: the log, folder, offset and new epoch of each record whose epoch has flipped."""
 
     def __init__(self, trial, node, older, logs):
         self.trial, self.dice, self.node, self.older, self.logs = trial, trial.dice, node, older, logs
@@ -235,7 +236,7 @@ class Harm:
         log = self.logs.get(topic_of(path.parent))
         text = harm_file(path, harm, older, self.dice, draw, log.start if log else 0)
         if text and log and harm == "flip" and path.suffix == ".log":
-            self.flipped_epochs += [(log, path.parent, at) for at in offsets_with_other_epoch(data, path.read_bytes())]
+            self.flipped_epochs += [(log, path.parent, *flip) for flip in offsets_with_other_epoch(data, path.read_bytes())]
         if text and harm in ("flip", "zero"):
             hide_write(path, before, read_back=self.dice.stream(f"read {draw}").random() < 0.5)
         return text

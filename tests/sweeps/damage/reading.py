@@ -163,7 +163,7 @@ class Reader:
             raise Wrong(symptom, f"{what} has {record.key} of {written or record.time} at {offset}")
         if committed_only and log.state_at(offset) != COMMITTED:
             raise Wrong("an aborted or open record is served", f"{what} has offset {offset}, which is {log.state_at(offset)}")
-        if log.epochs.setdefault(offset, epoch) != epoch:
+        if epoch != log.flipped_epochs.get(offset) and log.epochs.setdefault(offset, epoch) != epoch:
             raise Wrong("a record has another leader epoch", f"{what} has {epoch} at {offset}, not {log.epochs[offset]}")
 
     def read(self, offset, end, committed_only):
@@ -217,7 +217,7 @@ class Reader:
 
     def check_epoch_ends(self, random, count):
         """A consumer asks this after each change of leader. It takes a lower answer for a truncation."""
-        epochs = {at: epoch for at, epoch in self.log.epochs.items() if at >= self.first_kept}
+        epochs = {at: epoch for at, epoch in self.log.epochs.items() if at >= self.first_kept and at not in self.log.flipped_epochs}
         # A replica that has copied a compacted log knows only the epochs of the records that were left.
         known = set(self.required[False]) if self.log.is_compacted else epochs
         seen = sorted(set(epochs.values()))

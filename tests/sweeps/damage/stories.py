@@ -129,11 +129,12 @@ def damage(stage):
     stage.judge.suspects = {(victim, name) for name in stage.logs if harm.places & {name, "top"}}
 
     # After a power cut, a batch beyond the recovery point is the only source for its epoch (src/node/storage/README.md). If all nodes
-    # have lost power, the victim may win the election with a flipped one. The batch's records must still be there.
+    # have lost power, the victim may win the election with a flipped one, and each replica then has either. docs/reference/known-risks.md
+    # promises no more. The batch's records must still be there.
     if halts_all and how == "cut" and not stage.is_flushed:
-        for log, folder, offset in harm.flipped_epochs:
+        for log, folder, offset, epoch in harm.flipped_epochs:
             if offset >= recovery_point(folder):
-                log.epochs.pop(offset, None)
+                log.flipped_epochs[offset] = epoch
 
     # Nothing shows that a whole directory is old. Together with a voter that is behind, it would be a majority for old metadata.
     waits = [behind] if behind and "top/" in harm.kinds else []

@@ -40,6 +40,7 @@ class Log:
     records: dict = dataclasses.field(default_factory=dict)  # by offset
     transactions: dict = dataclasses.field(default_factory=dict)  # by the offset of a record
     epochs: dict = dataclasses.field(default_factory=dict)  # the leader epoch that a consumer saw, by offset
+    flipped_epochs: dict = dataclasses.field(default_factory=dict)  # by offset: a damaged epoch that a replica may have kept
     doubtful: set = dataclasses.field(default_factory=set)  # records that were sent without a certain outcome
     last_batch: tuple | None = None  # of the idempotent producer: its offset and its bytes
 
