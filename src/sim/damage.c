@@ -235,12 +235,13 @@ static bool is_scrubbed_and_whole(struct scrubber *scrubber) {
     return !busy;
 }
 
-/* D3 */
+/* D3. Each segment of a harmed folder is other damage, and docs/reference/reliability.md promises no fewer
+ * findings than that. */
 static void check_findings(struct member *m, struct scrubber *scrubber) {
     for (int i = 0; i < scrubber_directories(scrubber); i++) {
         struct scrub_status status;
         struct logdir *dir = scrubber_status(scrubber, i, &status);
-        if (logdir_damage_found(dir) > FINDINGS_MOST)
+        if (logdir_damage_found(dir) > FINDINGS_MOST + m->harmed_segments)
             client_history_broken(&m->cluster->history,
                                   "D3: %s has found damage in %s %lld times since its start", m->name,
                                   logdir_path(dir), (long long)logdir_damage_found(dir));

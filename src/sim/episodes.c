@@ -137,10 +137,10 @@ static void end_all(struct episode *e, enum ending how) {
 
 /* ---- faults ---- */
 
-static void harm_one(struct episode *e, bool whole) {
+static void harm_one(struct episode *e, bool whole, const char *name) {
     struct member *m = e->victim;
     struct harm *harm = &e->harms[e->harms_n];
-    if (!harm_do(m, &e->t->random, whole, &e->vote_harms, harm)) return;
+    if (!harm_do(m, &e->t->random, whole, name, &e->vote_harms, harm)) return;
 
     e->harms_n++;
     e->harmed_running |= sim_host_runs(m->host);
@@ -153,7 +153,7 @@ static void harm_one(struct episode *e, bool whole) {
 }
 
 static void harm_victim(struct episode *e, bool whole) {
-    for (uint64_t n = below(e, 2) ? 1 : 1 + below(e, AT_ONCE_MOST); n; n--) harm_one(e, whole);
+    for (uint64_t n = below(e, 2) ? 1 : 1 + below(e, AT_ONCE_MOST); n; n--) harm_one(e, whole, NULL);
 }
 
 /* A whole directory that is older, or new, cannot tell that it was ever more. So that happens only once the
@@ -210,6 +210,8 @@ static void leave_one_down(struct episode *e) {
 }
 
 static void harm_running(struct episode *e) { harm_victim(e, false); }
+
+static void harm_records(struct episode *e) { harm_one(e, false, CLUSTER_TOPIC "-0"); }
 
 static void end_and_harm(struct episode *e) {
     end_member(e, e->victim, some_ending(e, true));
@@ -326,6 +328,7 @@ static const struct first_fault {
     {{"leave-one-down", 1}, leave_one_down},
     {{"absence", 2}, keep_away},
     {{"snapshot", 10}, NULL},
+    {{"harm-records", 1}, harm_records}, /* the folder with the most segments */
 };
 
 static void play_episode(struct episode *e, const struct first_fault *fault) {

@@ -92,6 +92,20 @@ static const struct entry *choose_entry(const struct entries *all, struct random
     return chosen;
 }
 
+static const struct entry *find_entry(const struct entries *all, const char *name) {
+    for (const struct entry *e = all->at; e < all->at + all->n; e++)
+        if (!strcmp(strrchr(e->path, '/') + 1, name)) return e;
+    return NULL;
+}
+
+static int64_t count_segments_below(const struct entries *all, const struct entry *folder) {
+    size_t len = strlen(folder->path);
+    int64_t n = 0;
+    for (const struct entry *e = all->at; e < all->at + all->n; e++)
+        n += !strncmp(e->path, folder->path, len) && e->path[len] == '/' && str_ends_with(e->path, ".log");
+    return n;
+}
+
 /* ---- harming ---- */
 
 struct target {
@@ -220,11 +234,15 @@ static bool harm_entry(struct member *m, struct random *random, const struct ent
     }
 }
 
-bool harm_do(struct member *m, struct random *random, bool whole, struct vote_harms *votes,
+bool harm_do(struct member *m, struct random *random, bool whole, const char *name, struct vote_harms *votes,
              struct harm *harm) {
     struct entries all = {0};
     list_entries(m, whole, &all);
-    bool done = all.n > 0 && harm_entry(m, random, choose_entry(&all, random), votes, harm);
+    const struct entry *chosen = NULL;
+    if (all.n) chosen = name ? find_entry(&all, name) : choose_entry(&all, random);
+
+    bool done = chosen && harm_entry(m, random, chosen, votes, harm);
+    if (done) m->harmed_segments += count_segments_below(&all, chosen);
     vec_free(&all);
     return done;
 }

@@ -33,8 +33,9 @@ struct harm {
     size_t identity_size;
 };
 
-/* whole: a whole log directory may be chosen. False: nothing was changed. Call it on another host. */
-bool harm_do(struct member *m, struct random *random, bool whole, struct vote_harms *votes,
+/* whole: a whole log directory may be chosen. name: of the file or folder; NULL: it is drawn. False: nothing
+ * was changed. Call it on another host. */
+bool harm_do(struct member *m, struct random *random, bool whole, const char *name, struct vote_harms *votes,
              struct harm *harm);
 /* Puts a meta.properties back, as the operator would. Does nothing after any other harm. */
 void harm_restore_identity(struct member *m, struct harm *harm);

@@ -198,6 +198,8 @@ SCRIPTED = {
         "src/node/storage/flush.c", "if ((err == OE_IO || err == OE_NOSPC) && !l->deleted) logdir_fail(dir, err);", "", "H"),
     "the judge wants a leader for a partition that has only just been created": (
         "src/sim/episodes.c", " && clock_mono_ms() - known->placed_ms >= NOTE_MS;", ";", "F5"),
+    "the judge takes many missing segments for the same damage": (
+        "src/sim/damage.c", "FINDINGS_MOST + m->harmed_segments", "FINDINGS_MOST", "D3"),
     "an epoch without a batch takes any tag": (
         "src/node/replica/role.c", "if (has_no_batch || tags_contradict(", "if (tags_contradict(", "P"),
     "the judge gives a long backlog no more time": (

@@ -49,7 +49,7 @@ static void a_wrong_vote_has_a_whole_copy_beside_it(void **state) {
         write_vote(m.disk, "for 2");
 
         struct vote_harms votes = {0};
-        for (int i = 0; i < 3; i++) harm_do(&m, &random, false, &votes, &(struct harm){0});
+        for (int i = 0; i < 3; i++) harm_do(&m, &random, false, NULL, &votes, &(struct harm){0});
         seen[judge(m.disk, STATE, "for 2")][judge(m.disk, PROMISES, "for 2")] = true;
         sim_disk_destroy(m.disk);
     }
