@@ -8,6 +8,7 @@
 #include "base/io/fs/file_owner.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/prefix.h"
 #include "base/strbuf.h"
 #include "kafka/config/config.h"
 #include "node/cluster/image/image.h"
@@ -192,6 +193,13 @@ static bool looks_damaged(const struct meta_properties *found, const struct meta
     return in_directory + count_differences(found->cluster_id, was->cluster_id) == 1;
 }
 
+/* For a directory without its metadata log. It may have been emptied, which leaves hidden files, and old
+ * versions of Apache Kafka format without a directory id. A damaged line end makes the cluster id longer. */
+static bool may_be_formatted_again(const struct meta_properties *found, const struct meta_properties *was) {
+    if (found->node_id != was->node_id) return true;
+    return uuid_is_zero(&found->directory_id) && !str_begins_with(found->cluster_id, was->cluster_id);
+}
+
 static void take_identity(struct directory *x, const struct meta_properties *was) {
     if (!x->err && !looks_damaged(&x->identity, was)) return;
 
@@ -204,11 +212,13 @@ static void take_identity(struct directory *x, const struct meta_properties *was
  * voter. A node that formats its directories by itself has no quorum to return to. */
 static void recall_identity(const struct directories *d, struct directory *x) {
     bool is_gone = x->err == OE_NOTFOUND && !d->config->standalone;
-    if (!x->has_metadata_log || (x->err && x->err != OE_MALFORMED && !is_gone)) return;
+    if (x->err && x->err != OE_MALFORMED && !is_gone) return;
 
     struct meta_properties was;
     if (promises_read_identity(d->fs, x->path, &was) || was.node_id != d->config->id) return;
-    take_identity(x, &was);
+
+    if (x->has_metadata_log || (!x->err && !may_be_formatted_again(&x->identity, &was)))
+        take_identity(x, &was);
 }
 
 /* Another directory of the node. Its manifest may be large, so it is read only if something is wrong. */

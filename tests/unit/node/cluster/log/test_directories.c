@@ -250,16 +250,21 @@ static void assert_is_restored(struct world *w, const struct meta_properties *wa
     assert_true(m.node_id == was->node_id && uuid_equal(&m.directory_id, &was->directory_id));
 }
 
-static void the_identity_of_the_metadata_log_survives_damage_but_can_be_changed(void **state) {
-    struct world *w = *state;
-    format("a", 'a');
-    begin_metadata("a");
+static struct meta_properties start_and_promise(struct world *w) {
     struct meta_properties was = identity_after_a_start(w);
     struct promises_file file;
     struct promises promises = {0};
     assert_int_equal(promises_open(&file, fs_real(), "a", &was, &promises), OE_NOTFOUND);
     assert_int_equal(promises_write(&file, &promises, false), 0);
     promises_close(&file);
+    return was;
+}
+
+static void the_identity_of_the_metadata_log_survives_damage_but_can_be_changed(void **state) {
+    struct world *w = *state;
+    format("a", 'a');
+    begin_metadata("a");
+    struct meta_properties was = start_and_promise(w);
 
     uint8_t *text;
     size_t n;
@@ -279,6 +284,35 @@ static void the_identity_of_the_metadata_log_survives_damage_but_can_be_changed(
 
     put("a", "meta.properties",
         "version=1\nnode.id=1\ncluster.id=other\ndirectory.id=akU3OEVBNTcwNTJENDM2Qk\n");
+    assert_string_equal(identity_after_a_start(w).cluster_id, "other");
+}
+
+/* With another directory id, a voter would not find its promises, and could vote twice in an epoch. */
+static void a_node_without_its_metadata_log_keeps_its_directory_id(void **state) {
+    struct world *w = *state;
+    format("a", 'a');
+    struct meta_properties was = start_and_promise(w);
+
+    uint8_t *text;
+    size_t n;
+    assert_int_equal(fs_read_all(fs_real(), "a/meta.properties", 4096, &text, &n), 0);
+    for (size_t bit = 0; bit < 8 * n; bit++) {
+        text[bit / 8] ^= (uint8_t)(1 << bit % 8);
+        assert_int_equal(fs_replace(fs_real(), "a/meta.properties", text, n), 0);
+        text[bit / 8] ^= (uint8_t)(1 << bit % 8);
+
+        struct directories *d = &w->d;
+        char *why = NULL;
+        assert_int_equal(directories_look(d, fs_real(), &w->c, &why), 0);
+        bool is_refused = directories_check(d, NULL, &why) != 0;
+        assert_true(is_refused || uuid_equal(&d->all[0].identity.directory_id, &was.directory_id));
+        directories_free(d);
+        free(why);
+    }
+    free(text);
+
+    /* Emptying a directory with `rm` leaves the promises, and an old Apache Kafka formats without a directory id. */
+    put("a", "meta.properties", "version=1\nnode.id=1\ncluster.id=other\n");
     assert_string_equal(identity_after_a_start(w).cluster_id, "other");
 }
 
@@ -309,6 +343,7 @@ int main(void) {
         T(who_is_not_of_this_node_is_refused),
         T(a_name_beyond_ascii_is_what_kafka_made_of_it),
         T(the_identity_of_the_metadata_log_survives_damage_but_can_be_changed),
+        T(a_node_without_its_metadata_log_keeps_its_directory_id),
         T(a_damaged_one_stops_the_start_only_with_the_metadata),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
