@@ -281,6 +281,33 @@ def a_leader_serves_no_keys_before_they_are_compared():
         check_that_the_key_returns(nodes)
 
 
+def await_scrub(node):
+    """A pass saves its state when it begins and when it ends. The first state may be of an earlier process."""
+    path, states = pathlib.Path(node.data, ".ottla-scrub"), set()
+
+    def has_passed():
+        states.add(path.read_bytes() if path.exists() else None)
+        return len(states) > 3
+
+    wait_for(has_passed, "a whole pass of the scrubber", 60)
+
+
+@case(needs=(), seconds=180)
+def a_comparison_of_keys_is_taken_up_after_a_crash():
+    """The scrubber opens the log, and so learns that a comparison is due, while the broker still waits for its controller."""
+    with cluster(ottla_scrub_interval_ms=1000) as nodes:
+        start_leader_that_lacks_a_key(nodes)
+        nodes[3].kill()
+        nodes[4].freeze()
+        nodes[3].start()
+        await_scrub(nodes[3])
+        nodes[4].signal(signal.SIGCONT)
+        wait_for(lambda: nodes[3].says_since_start("t-0 cannot be read: after its repair"), "the warning to come again", 60)
+        nodes[1].start()
+        nodes[2].start()
+        check_that_the_key_returns(nodes)
+
+
 @case(needs=(), seconds=120)
 def intact_replicas_are_not_rebuilt_from_an_unchecked_leader():
     with cluster() as nodes:

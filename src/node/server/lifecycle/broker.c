@@ -7,7 +7,6 @@
 #include "node/replica/remote/reader.h"
 #include "node/server/control/broker_life.h"
 #include "node/server/control/control.h"
-#include "node/server/control/node_dirs.h"
 #include "node/server/coordination/coordinators.h"
 #include "node/server/lifecycle/listeners.h"
 #include "node/server/links/copy/copier.h"
@@ -24,7 +23,6 @@
 #include "node/server/partitions/reporter.h"
 #include "node/server/repair/repairer.h"
 #include "node/server/tiering/tiering.h"
-#include "node/storage/directory/logdir.h"
 
 static int await_controller(void *tiering, struct strbuf *problem) {
     return tiering_await_controller(tiering, problem);
@@ -36,13 +34,6 @@ void node_open_replicas(struct node *n) {
         remote = remote_reader_create(tiering_store(n->tiering), tiering_segments(n->tiering),
                                       (struct metadata_wait){await_controller, n->tiering});
     node_replicas_open(n, remote);
-}
-
-/* In a log that was opened before there were replicas. */
-static bool has_found_damage(const struct node *n) {
-    for (int i = 0; i < n->dirs->logdirs_n; i++)
-        if (logdir_damage_found(n->dirs->logdirs[i])) return true;
-    return false;
 }
 
 void node_start_broker_parts(struct node *n) {
@@ -59,7 +50,8 @@ void node_start_broker_parts(struct node *n) {
     links_load(n->links, n->image);
     n->partitions->open = true;
 
-    if (has_found_damage(n)) repairer_wake(n->partitions->repairer);
+    /* It has not heard of what was found in logs that were opened before there were replicas. */
+    repairer_wake(n->partitions->repairer);
     broker_life_ready(n->control->life);
 }
 
