@@ -97,7 +97,10 @@ static void close_idle(struct logdir *d, int64_t now_ms, int64_t idle_before) {
     for (size_t i = 0; i < p.count; i++) {
         struct log *l = p.logs[i];
         log_lock(l);
-        if (!l->deleted && l->open && l->last_used < idle_before) log_close_idle(l, now_ms);
+
+        /* A closed log forgets which markers are not committed yet, and its last stable offset would pass them. */
+        bool is_idle = !l->deleted && l->open && l->last_used < idle_before && !l->open->producers.done.n;
+        if (is_idle) log_close_idle(l, now_ms);
         log_unlock(l);
     }
     logdir_unpin_all(&p);
