@@ -211,6 +211,7 @@ static int clean_group(struct cleaning *c, struct clean_txns *txns, int first, i
                              .round_end = c->first_uncleanable,
                              .now_ms = c->options->now_ms,
                              .delete_retention_ms = c->config.delete_retention_ms,
+                             .first_dirty = c->first_dirty,
                              .keep_from = find_keep_from(c),
                              .codec = c->codec,
                              .stats = c->stats};

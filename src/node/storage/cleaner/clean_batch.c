@@ -8,6 +8,9 @@
  *   records               would be forgotten) or ends where the cleaned part ends (whose end would be)
  *   a horizon is set      on a batch that keeps a tombstone, or a marker of an empty transaction, and has
  *                         none yet: now + delete.retention.ms, in place of the base timestamp (KIP-534)
+ *   a horizon is renewed  in the dirty part, unlike in the reference. That batch was copied from a cleaned
+ *                         log, and this one may still have the records that it deletes. A reader who has just
+ *                         got one of those must still find the tombstone or marker
  *
  * A batch that keeps everything and needs no horizon is copied as it is. Otherwise it is built again with its
  * codec, its producer and its last offset. Messages of magic 0 and 1 become batches of magic 2. Unlike in the
@@ -54,6 +57,14 @@ static bool is_last_of_producer(const struct clean_filter *f, const uint8_t *b) 
     return batch_is_control(b) && batch_producer_epoch(b) == f->last[at].epoch;
 }
 
+static bool has_copied_horizon(const struct clean_filter *f, const uint8_t *b) {
+    return batch_has_horizon(b) && batch_last_offset(b) >= f->first_dirty;
+}
+
+static bool is_past_horizon(const struct clean_filter *f, const uint8_t *b) {
+    return batch_has_horizon(b) && !has_copied_horizon(f, b) && batch_base_timestamp(b) <= f->now_ms;
+}
+
 /* A tombstone or a marker has outlived its horizon. False: it stays all the same. */
 static bool try_purge(struct clean_filter *f, int64_t offset) {
     if (offset >= f->keep_from) return false;
@@ -69,7 +80,7 @@ static int judge(struct clean_filter *f, const uint8_t *b, size_t n, struct verd
         int err = clean_txns_control(f->txns, b, n, &discard, &kept, &has_kept);
         if (err) return err;
         if (has_kept) keep_abort(f, &kept);
-        bool expired = discard && batch_has_horizon(b) && batch_base_timestamp(b) <= f->now_ms;
+        bool expired = discard && is_past_horizon(f, b);
         v->drop_records = expired && try_purge(f, batch_last_offset(b));
     } else {
         v->drop_records = discard = clean_txns_data(f->txns, b);
@@ -91,7 +102,7 @@ static bool record_stays(struct clean_filter *f, const uint8_t *b, const struct 
     if (r->value) return true;
 
     bool expired = !f->keep_old_tombstones;
-    if (batch_magic(b) >= 2) expired = batch_has_horizon(b) && batch_base_timestamp(b) <= f->now_ms;
+    if (batch_magic(b) >= 2) expired = is_past_horizon(f, b);
     return !expired || !try_purge(f, r->offset);
 }
 
@@ -206,6 +217,7 @@ static int filter(struct clean_filter *f, struct record_iter *it, const uint8_t 
     }
     bool new = batch_magic(b) >= 2;
     bool set_horizon = (k->tombstones || v->empty_marker) && (!new || !batch_has_horizon(b));
+    set_horizon |= new &&has_copied_horizon(f, b) && (k->tombstones || batch_is_control(b));
     if (new && k->count == k->total && !set_horizon) {
         strbuf_add(out, b, n);
         return 0;

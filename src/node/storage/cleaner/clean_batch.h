@@ -24,7 +24,8 @@ struct clean_filter {
     struct clean_txns *txns;
     const struct last_record *last; /* ascending by producer id */
     size_t last_count;
-    int64_t round_end; /* the batch that ends here is always kept */
+    int64_t first_dirty; /* this log has not been cleaned from there on */
+    int64_t round_end;   /* the batch that ends here is always kept */
     int64_t now_ms, delete_retention_ms;
     int64_t keep_from;  /* tombstones and markers stay from this offset on, whatever their horizon */
     int64_t purged_end; /* out: the offset after the last one that was removed for its horizon; 0: none was */

@@ -91,7 +91,7 @@ static void pass(struct env *e, int64_t ms) {
 
 /* ---- writing ---- */
 
-static void append(struct env *e, const uint8_t *bytes, size_t n, enum append_origin origin) {
+static void append_uncommitted(struct env *e, const uint8_t *bytes, size_t n, enum append_origin origin) {
     struct log_append_args a = {.bytes = arena_memdup(&e->arena, bytes, n),
                                 .len = n,
                                 .leader_epoch = 0,
@@ -102,6 +102,10 @@ static void append(struct env *e, const uint8_t *bytes, size_t n, enum append_or
     struct log_append_result r;
     assert_int_equal(log_append(e->l, &a, &r), 0);
     assert_int_equal(log_write_queue(e->l, e->now), 0);
+}
+
+static void append(struct env *e, const uint8_t *bytes, size_t n, enum append_origin origin) {
+    append_uncommitted(e, bytes, n, origin);
     log_set_high_watermark(e->l, log_end_offset(e->l));
 }
 
@@ -391,6 +395,40 @@ static void what_is_moved_is_not_cleaned(void **state) {
 
 /* ---- tombstones ---- */
 
+/* A follower that was away gets the tombstone from a leader that has cleaned its log. */
+static void a_copied_horizon_is_renewed(void **state) {
+    struct env *e = *state;
+    put(e, "a=1");
+
+    struct batch_options o = BATCH_OPTIONS_NONE;
+    struct batch_builder b;
+    uint8_t *bytes;
+    size_t n;
+    o.base_offset = 1;
+    o.leader_epoch = 0;
+    o.delete_horizon = true;
+    o.horizon_ms = start + DAY;
+    batch_builder_init(&b, &o, 1 << 20);
+    assert_int_equal(batch_builder_add(&b, e->now, "a", 1, NULL, 0), 0);
+    assert_int_equal(batch_builder_finish(&b, e->codec, &bytes, &n), 0);
+    struct log_append_args copy = {.bytes = bytes, .len = n, .origin = APPEND_REPLICATION, .now_ms = e->now};
+    assert_int_equal(log_append_follower(e->l, &copy, &(struct log_append_result){0}), 0);
+    assert_int_equal(log_write_queue(e->l, e->now), 0);
+    batch_builder_free(&b);
+
+    put(e, "b=1");
+    roll(e);
+    pass(e, 2 * DAY);
+    assert_int_equal(clean(e), 0);
+    assert_content(e, "1..1 until+72h 1:a\n2..2 2:b=1\n");
+
+    put(e, "b=2");
+    roll(e);
+    pass(e, DAY);
+    assert_int_equal(clean(e), 0);
+    assert_content(e, "3..3 3:b=2\n");
+}
+
 static void tombstones_wait_for_their_horizon(void **state) {
     struct env *e = *state;
     put(e, "a=1 b=1");
@@ -501,6 +539,26 @@ static void a_producers_last_marker_is_kept(void **state) {
         assert_int_equal(clean(e), 0);
     }
     assert_content(e, "0..0 p1\n1..1 p1 marker *\n5..5 5:x=4\n");
+}
+
+static void an_idle_log_stays_open_until_its_markers_are_committed(void **state) {
+    struct env *e = *state;
+    struct batch_options o = BATCH_OPTIONS_NONE;
+    uint8_t marker[128];
+    put_txn(e, "a=1", 1);
+    o.producer_id = 1;
+    o.producer_epoch = 0;
+    o.transactional = true;
+    append_uncommitted(e, marker, marker_batch_write(marker, &o, true, 1, e->now), APPEND_COORDINATOR);
+
+    logdir_tick(e->d, e->now, INT64_MAX);
+    assert_int_equal(log_last_stable_offset(e->l), 0);
+
+    log_set_high_watermark(e->l, 2);
+    pass(e, DAY);
+    logdir_tick(e->d, e->now, INT64_MAX);
+    assert_false(log_is_open(e->l));
+    assert_int_equal(log_last_stable_offset(e->l), 2);
 }
 
 static void an_open_transaction_bounds_it(void **state) {
@@ -983,10 +1041,12 @@ int main(void) {
         T(batches_of_active_producers),
         T(compressed_batches_keep_their_codec),
         T(a_map_that_is_full_ends_the_round),
+        T(a_copied_horizon_is_renewed),
         T(tombstones_wait_for_their_horizon),
         T(aborted_records_go_at_once),
         T(commit_markers_go_after_their_data),
         T(a_producers_last_marker_is_kept),
+        T(an_idle_log_stays_open_until_its_markers_are_committed),
         T(an_open_transaction_bounds_it),
         T(lags_and_ratio),
         T(only_compacted_topics),
