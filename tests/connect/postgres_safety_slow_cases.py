@@ -785,6 +785,29 @@ def a_hidden_name_that_only_another_partition_has_shown():
 
 
 @case(seconds=600, needs=())
+def a_hidden_name_crosses_a_detach():
+    root = "create table {t} (id int primary key) partition by list (id)"
+    zero, one = (f"create table {{t}}_{n} partition of {{t}} for values in ({n})" for n in (0, 1))
+    nested = f"{one} partition by list (id); create table {{t}}_2 partition of {{t}}_1 default"
+    detach_zero, detach_one = (f"alter table {{t}} detach partition {{t}}_{n}" for n in (0, 1))
+    show, rename = "insert into {t} values (0, 'sesame')", f"{RENAME}; alter table {{t}} add more int"
+    # The partition that would expose the column. Only partition 0 has it under its hidden name.
+    stories = {"unseen_1": [root, ADD, zero, detach_zero, rename, one, INSERT],
+               "before_1": [ADD, show, detach_zero, rename, one, INSERT],
+               "nested_2": [ADD, show, rename, nested, INSERT, detach_one],
+               "after_1": [ADD, show, rename, one, INSERT, detach_one]}  # fmt: skip
+    for child, statements in stories.items():
+        table = child.partition("_")[0]
+        with logical_postgres() as database, ConnectNode() as node:  # one story's tables would pass for parents in the next
+            database.rows(CREATE.format(t="other") if root in statements else f"{root}; {zero}".format(t=table))
+            start(node, database, "one", {"column.exclude.list": ".*pin", "column.safe.list": ".*more,public.nested_2.id",
+                                          "snapshot.after.migration": "false"})  # fmt: skip
+            migrate_unseen(node, database, table, ["; ".join(statements)])
+            stop_and_exclude(node, child)
+            has_no_secret(node, child)
+
+
+@case(seconds=600, needs=())
 def a_new_partition_that_is_detached_or_whose_hidden_name_is_reused():
     partition = "create table {t}_1 partition of {t} for values in (1)"
     stories = {"detached": [RENAME, partition, INSERT, "alter table {t} detach partition {t}_1"],

@@ -81,8 +81,8 @@ static int query_attributes(struct postgres *db, const char *slot, const struct 
             .past = (enum cdc_past)postgres_number(db, result, row, PAST),
             .is_inherited = postgres_bool(db, result, row, IS_INHERITED),
         };
-        attribute.is_settled = attribute.past == CDC_AS_CREATED || postgres_bool(db, result, row, IS_OLD);
-        attribute.is_unchanged = attribute.is_settled;
+        attribute.is_old = attribute.past == CDC_AS_CREATED || postgres_bool(db, result, row, IS_OLD);
+        attribute.is_unchanged = attribute.is_settled = attribute.is_old;
         vec_push(attributes, attribute);
     }
     db->pq.clear(result);
@@ -164,7 +164,8 @@ const char *cdc_attributes_name(const struct cdc_attributes *attributes, int64_t
 }
 
 int cdc_attributes_guess_parents(struct postgres *db, const struct cdc_settings *settings,
-                                 const struct cdc_attributes *attributes, struct cdc_table *table,
+                                 const struct cdc_attributes *attributes, const struct cdc_table *table,
+                                 enum cdc_candidates candidates, struct cdc_parents *parents,
                                  struct connect_error *error) {
     struct strbuf sql;
     strbuf_init(&sql, CDC_SQL_MAX);
@@ -182,6 +183,7 @@ int cdc_attributes_guess_parents(struct postgres *db, const struct cdc_settings 
         postgres_add_text(&sql, kstr_of(table->columns[place].name));
     }
     strbuf_adds(&sql, "))");
+    if (candidates == CDC_TABLES_WITH_CHILDREN) strbuf_adds(&sql, " AND (relkind = 'p' OR relhassubclass)");
 
     struct pg_result *result;
     int rc = cdc_query_buffer(db, &sql, &result, error);
@@ -190,7 +192,7 @@ int cdc_attributes_guess_parents(struct postgres *db, const struct cdc_settings 
     for (int row = 0; row < db->pq.ntuples(result); row++) {
         const char *schema = postgres_text(db, result, row, 1), *name = postgres_text(db, result, row, 2);
         if (cdc_settings_may_hide_in(settings, schema, name))
-            cdc_table_add_parent(table, (uint32_t)postgres_number(db, result, row, 0), schema, name);
+            cdc_parents_add(parents, (uint32_t)postgres_number(db, result, row, 0), schema, name);
     }
     db->pq.clear(result);
     return 0;

@@ -19,6 +19,7 @@ struct cdc_attribute {
     char *name;      /* today; NULL: it is dropped */
     int64_t version; /* the transaction that has altered it last */
     enum cdc_past past;
+    bool is_old;       /* it has not been altered since any change that the slot can still send */
     bool is_settled;   /* it has not been altered since the change */
     bool is_unchanged; /* it has not been altered since we last read it */
     bool is_inherited;
@@ -49,10 +50,15 @@ int cdc_attributes_find(const struct cdc_attributes *attributes, const char *nam
 /* Today's name of this number. NULL: it is dropped, or not known. */
 const char *cdc_attributes_name(const struct cdc_attributes *attributes, int64_t number);
 
-/* For a new table that may have left a parent unseen, which alters each inherited column. Adds as parents
- * all tables whose columns it may have inherited, if the settings might hide a column there. */
+/* A table counts as having children if it is partitioned, or has had one since its last ANALYZE. */
+enum cdc_candidates { CDC_ALL_TABLES, CDC_TABLES_WITH_CHILDREN };
+
+/* For a table that may have left a parent unseen, which alters each inherited column. Adds to `parents` all
+ * tables whose columns it may have inherited, if the settings might hide a column there. The attributes are
+ * the table's own, or those of an ancestor that may have left with it. */
 int cdc_attributes_guess_parents(struct postgres *db, const struct cdc_settings *settings,
-                                 const struct cdc_attributes *attributes, struct cdc_table *table,
+                                 const struct cdc_attributes *attributes, const struct cdc_table *table,
+                                 enum cdc_candidates candidates, struct cdc_parents *parents,
                                  struct connect_error *error);
 
 /* May the attribute with this number have had this name at the time of the change? */

@@ -314,8 +314,8 @@ static int find_parents(struct postgres *db, const struct cdc_settings *settings
     if (rc) return rc;
 
     for (int row = 0; row < db->pq.ntuples(result); row++)
-        cdc_table_add_parent(table, (uint32_t)postgres_number(db, result, row, 0),
-                             postgres_text(db, result, row, 1), postgres_text(db, result, row, 2));
+        cdc_parents_add(&table->parents, (uint32_t)postgres_number(db, result, row, 0),
+                        postgres_text(db, result, row, 1), postgres_text(db, result, row, 2));
     vec_each (parent, &table->parents) parent->is_current = true;
     db->pq.clear(result);
     return 0;

@@ -2,7 +2,10 @@
  *
  * 1. The table and its parents get entries for what the catalog shows.
  * 2. Each column of the table is in doubt if it may be an entry of one of them.
- * 3. They get entries for the hidden names among those columns, and share their entries. */
+ * 3. They get entries for the hidden names among those columns, and share their entries.
+ *
+ * The parents include those that the table has left, or may have left. The two have shared their columns
+ * until then, so either may be the only one that still shows a column's hidden name. */
 #include "services/connect/connectors/postgres/source/hidden_columns.h"
 
 #include <strings.h>
@@ -19,14 +22,22 @@ struct review {
     struct postgres *db;
     const struct cdc_settings *settings;
     struct cdc_table *table;
-    bool is_parent;  /* it is reviewed for the sake of its children, and `table` has no columns */
-    bool is_current; /* the catalog lists it as a parent of that child */
+    bool is_parent;   /* it is reviewed for the sake of its children, and `table` has no columns */
+    bool is_current;  /* the catalog lists it as a parent of that child */
+    bool is_former;   /* it does not, and that child still exists */
+    bool is_unnamed;  /* it is not among the child's `parents`, so its patterns do not cover the child */
+    bool is_recalled; /* it is from the offsets, so it may have another name today */
 
     struct cdc_attributes attributes;
     const struct review *model; /* for a dropped table, a parent that has all its columns; or NULL */
     VEC(int) own;               /* the table's entries, as indexes of hidden->all */
     bool is_new_table;
+    bool has_moved_ancestor; /* a current parent may have left its own parent lately */
     bool has_included; /* column.include.list has one of its columns, so it hides the others on purpose */
+};
+
+struct reviews {
+    VEC_OF(struct review);
 };
 
 static struct cdc_hidden_column *own_entry(const struct review *review, int i) {
@@ -61,12 +72,9 @@ static enum cdc_protection former_protection(const struct cdc_settings *settings
 
 /* ---- remembering ---- */
 
-/* `owner` is the parent in which the name is hidden; NULL: the table itself. */
-static void keep_entry(struct review *review, int number, const struct cdc_parent *owner, const char *name,
-                       bool is_suspected) {
+static void keep_named_entry(struct review *review, int number, const char *schema, const char *table,
+                             const char *name, bool is_suspected, bool is_inherited) {
     ASSERT(number > 0);
-    const char *schema = owner ? owner->schema : review->table->schema;
-    const char *table = owner ? owner->name : review->table->name;
 
     struct cdc_hidden_column *entry = NULL;
     for (int i = 0; i < review->own.n && !entry; i++) {
@@ -81,12 +89,20 @@ static void keep_entry(struct review *review, int number, const struct cdc_paren
         vec_push(&review->hidden->all,
                  (struct cdc_hidden_column){review->table->id, number, xstrdup(schema), xstrdup(table),
                                             xstrdup(name), .is_suspected = is_suspected,
-                                            .is_inherited = owner != NULL});
+                                            .is_inherited = is_inherited});
         entry = own_entry(review, review->own.n - 1);
         mark_changed(review, entry);
     }
     if (review->attributes.has_children && !entry->is_of_parent) mark_changed(review, entry);
     entry->is_of_parent |= review->attributes.has_children;
+}
+
+/* `owner` is the parent in which the name is hidden; NULL: the table itself. */
+static void keep_entry(struct review *review, int number, const struct cdc_parent *owner, const char *name,
+                       bool is_suspected) {
+    const char *schema = owner ? owner->schema : review->table->schema;
+    const char *table = owner ? owner->name : review->table->name;
+    keep_named_entry(review, number, schema, table, name, is_suspected, owner != NULL);
 }
 
 /* Does nothing unless the settings hide that name, in the table or in one of its parents. */
@@ -168,17 +184,18 @@ static int add_former_parents(struct review *review, struct connect_error *error
                          (!attributes->n || attributes->at[0].past != CDC_AS_CREATED);
     int rc = 0;
     if (may_have_left)
-        rc = cdc_attributes_guess_parents(review->db, review->settings, attributes, table, error);
+        rc = cdc_attributes_guess_parents(review->db, review->settings, attributes, table, CDC_ALL_TABLES,
+                                          &table->parents, error);
 
-    /* A table that still exists shows its own renames, so it needs only the names of these parents. */
+    /* If the table still exists, begin_former_parents reviews these. */
     vec_each (parent, &seen->parents)
-        cdc_table_add_parent(table, is_unknown ? parent->id : 0, parent->schema, parent->name);
+        cdc_parents_add(&table->parents, is_unknown ? parent->id : 0, parent->schema, parent->name);
 
     /* Its parent may be dropped too, and then only the other children remember it. */
     if (may_have_left && is_unknown) {
         hashmap_each (struct cdc_seen_table, other, &review->hidden->tables)
             vec_each (parent, &other->parents)
-                cdc_table_add_parent(table, parent->id, parent->schema, parent->name);
+                cdc_parents_add(&table->parents, parent->id, parent->schema, parent->name);
     }
 
     vec_each (entry, &review->hidden->all) {
@@ -186,9 +203,9 @@ static int add_former_parents(struct review *review, struct connect_error *error
         vec_each (parent, &table->parents) names_parent |= entry->table_id == parent->id;
 
         if (names_parent)
-            cdc_table_add_parent(table, 0, entry->schema, entry->table);
+            cdc_parents_add(&table->parents, 0, entry->schema, entry->table);
         else if (may_have_left && is_unknown && entry->is_of_parent) /* it may be dropped too */
-            cdc_table_add_parent(table, (uint32_t)entry->table_id, entry->schema, entry->table);
+            cdc_parents_add(&table->parents, (uint32_t)entry->table_id, entry->schema, entry->table);
     }
     return rc;
 }
@@ -201,8 +218,12 @@ static int begin_review(struct review *review, struct connect_error *error) {
     for (int i = 0; i < hidden->all.n; i++)
         if (hidden->all.at[i].table_id == table->id) vec_push(&review->own, i);
 
-    int rc = cdc_attributes_read(review->db, review->settings->slot, table, &hidden->seen_versions,
-                                 attributes, error);
+    /* A review that seeks no suspects must not hide from the next one that an attribute has changed. */
+    bool seeks_suspects = !review->is_recalled && !review->is_unnamed;
+    struct hashmap unkept = {0};
+    int rc = cdc_attributes_read(review->db, review->settings->slot, table,
+                                 seeks_suspects ? &hidden->seen_versions : &unkept, attributes, error);
+    hashmap_free_with_values(&unkept);
     if (rc) return rc;
 
     /* A table may have been created and dropped between two reads of the catalog. */
@@ -226,7 +247,9 @@ static int begin_review(struct review *review, struct connect_error *error) {
         entry->dropped_lsn = attributes->lsn;
         mark_changed(review, entry);
     }
-    return remember_suspects(review, error);
+
+    /* Suspects are sought only once, so that is left to a review that has the table's name and parents. */
+    return seeks_suspects ? remember_suspects(review, error) : 0;
 }
 
 static void end_review(struct review *review) {
@@ -248,6 +271,12 @@ static bool may_be_inherited(const struct review *child, int64_t number, const c
     /* While the child is attached, each column of the parent has its namesake there. */
     bool is_attached = parent->is_current && !child->attributes.are_unknown;
     if (is_attached && (namesake || cdc_attributes_name(&parent->attributes, original))) return false;
+
+    /* Leaving alters each inherited attribute. If that was long ago, the two have shared their entries. */
+    if (parent->is_former && number >= 1 && number <= child->attributes.n) {
+        const struct cdc_attribute *attribute = &child->attributes.at[number - 1];
+        if (attribute->is_old && !(attribute->is_inherited && child->has_moved_ancestor)) return false;
+    }
     return cdc_attributes_may_have_had_name(&parent->attributes, original, name);
 }
 
@@ -296,9 +325,11 @@ static void find_doubts(const struct review *review, const struct review *owner,
     for (int i = 0; i < owner->own.n; i++) {
         /* A database that was restored to an earlier time may have a dropped column again. */
         const struct cdc_hidden_column *entry = own_entry(owner, i);
-        bool was_dropped = entry->dropped_lsn && !cdc_attributes_name(&owner->attributes, entry->number) &&
+        bool was_dropped = entry->dropped_lsn && !owner->is_former &&
+                           !cdc_attributes_name(&owner->attributes, entry->number) &&
                            (!table->change_lsn || entry->dropped_lsn < table->change_lsn);
-        enum cdc_protection needed = former_protection(settings, entry, owner == review ? NULL : table);
+        const struct cdc_table *heir = owner == review || owner->is_unnamed ? NULL : table;
+        enum cdc_protection needed = former_protection(settings, entry, heir);
         if (was_dropped || needed == CDC_UNPROTECTED || is_left_to_parent(owner, entry)) continue;
 
         for (int place = 0; place < table->columns_n; place++) {
@@ -392,53 +423,144 @@ static void remember_columns(struct review *review) {
     }
 }
 
-/* One child may reveal a hidden name, and the parent keeps it for the others. A child keeps the parent's
- * entries too, because it may have left by the time that its changes are read. */
-static void share_entries(struct review *child, struct review *parent) {
-    for (int i = 0; parent->attributes.has_children && i < child->own.n; i++) {
+/* A guess needs only fitting columns, so it also finds tables that show no sign of having been a parent. */
+static bool has_had_children(const struct review *parent) {
+    return parent->attributes.has_children || parent->is_recalled;
+}
+
+/* May the two attributes be one column? While both exist and the child is attached, they have one name. */
+static bool may_share(const struct review *child, int64_t number, const char *name,
+                      const struct review *parent, int64_t original) {
+    const char *today = cdc_attributes_name(&child->attributes, number);
+    bool may_differ = parent->is_former && has_had_children(parent);
+    if (today && !may_differ) return cdc_attributes_find(&parent->attributes, today) == original;
+    return may_be_inherited(child, number, name, parent, original);
+}
+
+/* A former child may have an entry only because it may be a column of the parent. Handing that back would
+ * spread the doubt. A parent that knows the name suspects its own new columns (new_columns.h). */
+static bool is_known_to_parent(const struct review *child, const struct cdc_hidden_column *entry,
+                               const struct review *parent) {
+    for (int i = 0; parent->is_former && i < parent->own.n; i++) {
+        const struct cdc_hidden_column *original = own_entry(parent, i);
+        if (!strcmp(original->name, entry->name) &&
+            may_share(child, entry->number, entry->name, parent, original->number))
+            return true;
+    }
+    return false;
+}
+
+/* One child may reveal a hidden name, and the parent keeps it for the others. */
+static void share_with_parent(const struct review *child, struct review *parent) {
+    if (!has_had_children(parent)) return;
+
+    int entries_before = parent->own.n;
+    for (int i = 0; i < child->own.n; i++) {
         struct cdc_hidden_column entry = *own_entry(child, i);
-        const char *today = cdc_attributes_name(&child->attributes, entry.number);
         if (former_protection(child->settings, &entry, child->table) == CDC_UNPROTECTED) continue;
+        if (is_known_to_parent(child, &entry, parent)) continue;
 
         for (int original = 1; original <= parent->attributes.n; original++) {
-            const char *name = cdc_attributes_name(&parent->attributes, original);
-            bool is_same = today ? name && !strcmp(name, today)
-                                 : may_be_inherited(child, 0, entry.name, parent, original);
-            if (is_same) keep_entry(parent, original, NULL, entry.name, entry.is_suspected);
+            /* A name that the child got after it had left says nothing about the parent. */
+            if (parent->is_former &&
+                !cdc_attributes_may_have_had_name(&parent->attributes, original, entry.name))
+                continue;
+            if (may_share(child, entry.number, entry.name, parent, original))
+                keep_entry(parent, original, NULL, entry.name, entry.is_suspected);
         }
     }
+    child->hidden->has_unshared |= parent->own.n > entries_before;
+}
 
+/* A child keeps the parent's entries too, because it may have left by the time that its changes are read. */
+static void share_with_child(struct review *child, const struct review *parent) {
     for (int i = 0; i < parent->own.n; i++) {
         struct cdc_hidden_column entry = *own_entry(parent, i);
-        const char *today = cdc_attributes_name(&parent->attributes, entry.number);
-        int number = today ? cdc_attributes_find(&child->attributes, today) : 0;
 
-        if (number && entry.is_suspected)
-            keep_entry(child, number, NULL, entry.name, true);
-        else if (number)
-            remember(child, number, entry.name);
+        for (int number = 1; number <= child->attributes.n; number++) {
+            const char *today = cdc_attributes_name(&child->attributes, number);
+            if (!today || !may_share(child, number, today, parent, entry.number)) continue;
+
+            if (entry.is_suspected)
+                keep_entry(child, number, NULL, entry.name, true);
+            else if (parent->is_unnamed)
+                keep_named_entry(child, number, entry.schema, entry.table, entry.name, false, false);
+            else
+                remember(child, number, entry.name);
+        }
     }
 }
 
 /* ---- the review ---- */
+
+enum parent_origin { PARENT_LISTED, PARENT_GUESSED, PARENT_RECALLED };
+
+/* Step 1 for a parent. It joins `parents`, unless it is there already or can show nothing about the child. */
+static int begin_parent(const struct review *child, const struct cdc_parent *about, enum parent_origin origin,
+                        struct reviews *parents, struct connect_error *error) {
+    if (!about->id) return 0;
+    vec_each (known, parents)
+        if (origin != PARENT_LISTED && known->table->id == about->id) return 0;
+
+    struct review parent = {child->hidden,
+                            child->db,
+                            child->settings,
+                            cdc_table_create(about->id, about->schema, about->name, 'd'),
+                            .is_parent = true,
+                            .is_current = about->is_current,
+                            .is_former = !about->is_current && !child->attributes.are_unknown,
+                            .is_unnamed = origin == PARENT_GUESSED,
+                            .is_recalled = origin == PARENT_RECALLED};
+
+    /* A former child has the names from when it left, which may have been before the change. */
+    if (!parent.is_former) parent.table->change_lsn = child->table->change_lsn;
+    parent.table->is_catalog_behind = child->table->is_catalog_behind;
+    int rc = begin_review(&parent, error);
+
+    if (parent.is_former && parent.attributes.is_dropped)
+        end_review(&parent);
+    else
+        vec_push(parents, parent);
+    return rc;
+}
+
+/* Leaving a parent alters the inherited columns, which come first in a table that was created as a child. */
+static bool may_have_left_lately(const struct cdc_attributes *attributes) {
+    return attributes->n ? !attributes->at[0].is_old : attributes->are_unknown;
+}
+
+/* The same for all parents that an existing table has left or may have left, alone or with an ancestor. */
+static int begin_former_parents(struct review *review, struct reviews *parents, struct connect_error *error) {
+    struct cdc_parents guessed = {0};
+    int rc = 0;
+    if (may_have_left_lately(&review->attributes))
+        rc = cdc_attributes_guess_parents(review->db, review->settings, &review->attributes, review->table,
+                                          CDC_TABLES_WITH_CHILDREN, &guessed, error);
+
+    vec_each (parent, parents) {
+        if (rc || !parent->is_current || !may_have_left_lately(&parent->attributes)) continue;
+        review->has_moved_ancestor = true;
+        rc = cdc_attributes_guess_parents(review->db, review->settings, &parent->attributes, review->table,
+                                          CDC_TABLES_WITH_CHILDREN, &guessed, error);
+    }
+
+    vec_each (about, &cdc_hidden_find_table(review->hidden, review->table->id)->parents)
+        if (!rc) rc = begin_parent(review, about, PARENT_RECALLED, parents, error);
+    vec_each (about, &guessed)
+        if (!rc) rc = begin_parent(review, about, PARENT_GUESSED, parents, error);
+    cdc_parents_free(&guessed);
+    return rc;
+}
 
 static int review_columns(struct review *review, enum cdc_hidden_purpose purpose,
                           struct connect_error *error) {
     struct cdc_table *table = review->table;
     int rc = begin_review(review, error);
 
-    VEC(struct review) parents = {0};
-    vec_each (about, &table->parents) {
-        if (rc || !about->id) continue;
-        struct review parent = {
-            review->hidden,    review->db,
-            review->settings,  cdc_table_create(about->id, about->schema, about->name, 'd'),
-            .is_parent = true, .is_current = about->is_current};
-        parent.table->change_lsn = table->change_lsn;
-        parent.table->is_catalog_behind = table->is_catalog_behind;
-        rc = begin_review(&parent, error);
-        vec_push(&parents, parent);
-    }
+    struct reviews parents = {0};
+    vec_each (about, &table->parents)
+        if (!rc) rc = begin_parent(review, about, PARENT_LISTED, &parents, error);
+    if (!rc && !review->attributes.is_dropped) rc = begin_former_parents(review, &parents, error);
 
     vec_each (parent, &parents)
         if (!rc && review->attributes.is_dropped && parent->attributes.is_partitioned &&
@@ -454,7 +576,10 @@ static int review_columns(struct review *review, enum cdc_hidden_purpose purpose
     }
     if (!rc) {
         remember_columns(review);
-        vec_each (parent, &parents) share_entries(review, parent);
+        vec_each (parent, &parents) {
+            share_with_parent(review, parent);
+            share_with_child(review, parent);
+        }
         keep_proven_numbers(review);
     }
 

@@ -101,11 +101,7 @@ void cdc_hidden_free(struct cdc_hidden_columns *hidden) {
     vec_free(&hidden->all);
 
     hashmap_each (struct cdc_seen_table, seen, &hidden->tables) {
-        vec_each (parent, &seen->parents) {
-            free(parent->schema);
-            free(parent->name);
-        }
-        vec_free(&seen->parents);
+        cdc_parents_free(&seen->parents);
         free(seen->key_columns);
     }
     hashmap_free_with_values(&hidden->tables);

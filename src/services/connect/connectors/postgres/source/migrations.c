@@ -715,6 +715,10 @@ int cdc_migrations_poll(struct cdc_migrations *migrations, struct connect_error 
         " UNION ALL SELECT xmin FROM pg_publication UNION ALL SELECT xmin FROM pg_publication_rel) AS rows";
 
     int64_t began_ms = clock_mono_ms(), version, xid;
+
+    /* Former children need a parent's new entries at once: the catalog shows less when the slot has moved. */
+    if (migrations->hidden->has_unshared) migrations->catalog_version = migrations->next_poll_ms = 0;
+    migrations->hidden->has_unshared = false;
     if (migrations->due.n || began_ms < migrations->next_poll_ms) return 0;
 
     int rc =

@@ -27,11 +27,7 @@ struct cdc_table *cdc_table_create(uint32_t id, const char *schema, const char *
 
 void cdc_table_destroy(struct cdc_table *table) {
     if (!table) return;
-    vec_each (parent, &table->parents) {
-        free(parent->schema);
-        free(parent->name);
-    }
-    vec_free(&table->parents);
+    cdc_parents_free(&table->parents);
     arena_free(&table->arena);
     free(table);
 }
@@ -42,10 +38,18 @@ static int fail_memory(struct connect_error *error) {
 
 /* ---- patterns ---- */
 
-void cdc_table_add_parent(struct cdc_table *table, uint32_t id, const char *schema, const char *name) {
-    vec_each (parent, &table->parents)
+void cdc_parents_add(struct cdc_parents *parents, uint32_t id, const char *schema, const char *name) {
+    vec_each (parent, parents)
         if (!strcmp(parent->schema, schema) && !strcmp(parent->name, name)) return;
-    vec_push(&table->parents, (struct cdc_parent){id, xstrdup(schema), xstrdup(name)});
+    vec_push(parents, (struct cdc_parent){id, xstrdup(schema), xstrdup(name)});
+}
+
+void cdc_parents_free(struct cdc_parents *parents) {
+    vec_each (parent, parents) {
+        free(parent->schema);
+        free(parent->name);
+    }
+    vec_free(parents);
 }
 
 bool cdc_table_matches(const struct cdc_table *table, const struct cdc_patterns *patterns,

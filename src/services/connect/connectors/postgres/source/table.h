@@ -38,6 +38,10 @@ struct cdc_parent {
     bool is_current; /* today's catalog lists it as a parent */
 };
 
+struct cdc_parents {
+    VEC_OF(struct cdc_parent);
+};
+
 struct cdc_table {
     struct arena arena; /* has all that the table points to, but for the schemas and parents */
     uint32_t id;
@@ -51,7 +55,7 @@ struct cdc_table {
     bool is_key_deferrable;  /* the primary key, or else that unique index */
 
     /* Their masks and exclusions cover this table too. Empty unless the settings hide columns. */
-    VEC(struct cdc_parent) parents;
+    struct cdc_parents parents;
 
     /* These are cleared when its first row is sent. */
     int last_initial; /* PostgreSQL's number of the last column with an initial value, or 0 */
@@ -122,8 +126,9 @@ int cdc_schemas_make(struct cdc_schemas *schemas, struct connect_schemas *pool, 
 struct cdc_table *cdc_table_create(uint32_t id, const char *schema, const char *name, char identity);
 void cdc_table_destroy(struct cdc_table *table); /* NULL is allowed */
 
-/* Copies the names, unless the table has such a parent already. */
-void cdc_table_add_parent(struct cdc_table *table, uint32_t id, const char *schema, const char *name);
+/* Copies the names, unless a parent has them already. */
+void cdc_parents_add(struct cdc_parents *parents, uint32_t id, const char *schema, const char *name);
+void cdc_parents_free(struct cdc_parents *parents);
 /* Does a pattern match this column under the name of the table, or of one of its parents? */
 bool cdc_table_matches(const struct cdc_table *table, const struct cdc_patterns *patterns,
                        const char *column);
