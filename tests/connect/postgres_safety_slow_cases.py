@@ -808,6 +808,19 @@ def a_hidden_name_crosses_a_detach():
 
 
 @case(seconds=600, needs=())
+def a_new_partition_outlives_its_root():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows(f'{CREATE.format(t="cards")} partition by list (id); create table plain (id int primary key)')
+        start(node, database, "one", {"column.exclude.list": "public.cards.pin", "snapshot.after.migration": "false"})
+        database.rows("insert into plain values (1)")
+        first_row(node, "plain")  # now the offsets have the root's column
+
+        migrate_unseen(node, database, "cards", ["create table cards_1 partition of cards default; insert into cards values (1, 'sesame');"
+                                                 "alter table cards detach partition cards_1; drop table cards"])  # fmt: skip
+        equal(first_row(node, "cards_1"), {"id": 1}, "the row of the partition")
+
+
+@case(seconds=600, needs=())
 def a_new_partition_that_is_detached_or_whose_hidden_name_is_reused():
     partition = "create table {t}_1 partition of {t} for values in (1)"
     stories = {"detached": [RENAME, partition, INSERT, "alter table {t} detach partition {t}_1"],

@@ -11,6 +11,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
+#include "services/connect/connectors/postgres/source/catalog.h"
 #include "services/connect/connectors/postgres/source/hidden_keys.h"
 #include "services/connect/connectors/postgres/source/masks.h"
 #include "services/connect/connectors/postgres/source/new_columns.h"
@@ -165,6 +166,25 @@ static int remember_suspects(struct review *review, struct connect_error *error)
     return 0;
 }
 
+/* The catalog has nothing of a dropped parent, so its hidden names are the only sign of a child. */
+static int add_dropped_parents(struct review *review, struct connect_error *error) {
+    const struct cdc_attributes *attributes = &review->attributes;
+
+    vec_each (entry, &review->hidden->all) {
+        int number = entry->is_of_parent ? cdc_attributes_find(attributes, entry->name) : 0;
+        if (!number || attributes->at[number - 1].past == CDC_AS_CREATED) continue;
+
+        struct pg_result *result;
+        int rc = cdc_query(review->db, &result, error, "SELECT FROM pg_class WHERE oid = %u",
+                           (uint32_t)entry->table_id);
+        if (rc) return rc;
+        if (!review->db->pq.ntuples(result))
+            cdc_parents_add(&review->table->parents, 0, entry->schema, entry->table);
+        review->db->pq.clear(result);
+    }
+    return 0;
+}
+
 /* A column stays hidden if its table leaves a parent, or if the parent is renamed. The catalog does not say
  * where a dropped or detached table has belonged, so a new one counts as a child of each possible parent. */
 static int add_former_parents(struct review *review, struct connect_error *error) {
@@ -186,6 +206,7 @@ static int add_former_parents(struct review *review, struct connect_error *error
     if (may_have_left)
         rc = cdc_attributes_guess_parents(review->db, review->settings, attributes, table, CDC_ALL_TABLES,
                                           &table->parents, error);
+    if (may_have_left && !rc) rc = add_dropped_parents(review, error);
 
     /* If the table still exists, begin_former_parents reviews these. */
     vec_each (parent, &seen->parents)
