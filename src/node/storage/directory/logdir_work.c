@@ -98,7 +98,7 @@ static void close_idle(struct logdir *d, int64_t now_ms, int64_t idle_before) {
         struct log *l = p.logs[i];
         log_lock(l);
 
-        /* A closed log forgets which markers are not committed yet, and its last stable offset would pass them. */
+        /* A closed log forgets which markers are not committed, so its last stable offset would jump. */
         bool is_idle = !l->deleted && l->open && l->last_used < idle_before && !l->open->producers.done.n;
         if (is_idle) log_close_idle(l, now_ms);
         log_unlock(l);

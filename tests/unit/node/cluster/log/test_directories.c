@@ -311,7 +311,7 @@ static void a_node_without_its_metadata_log_keeps_its_directory_id(void **state)
     }
     free(text);
 
-    /* Emptying a directory with `rm` leaves the promises, and an old Apache Kafka formats without a directory id. */
+    /* `rm` leaves the hidden promises, and an old Apache Kafka formats without a directory id. */
     put("a", "meta.properties", "version=1\nnode.id=1\ncluster.id=other\n");
     assert_string_equal(identity_after_a_start(w).cluster_id, "other");
 }
