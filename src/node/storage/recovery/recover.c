@@ -117,6 +117,16 @@ static void reset_log_start(struct log *l) {
     l->dir->stale = true;
 }
 
+/* A log that has started over since the last checkpoint has its start only in its checksums and in
+ * .ottla-remote. A start that is too high would delete remote records, so that note must fit the segments. */
+static int64_t find_remote_start(const struct log *l) {
+    if (l->open->checksums_loss == CHECKSUMS_NOT_LOST) return l->start;
+
+    struct marker_value left;
+    marker_read(l, MARKER_REMOTE, &left);
+    return left.second == l->open->segments[0].base && left.first > l->start ? left.first : l->start;
+}
+
 static int add_stand_in(struct log *l) {
     l->end = l->start;
     int err = logdir_begin_changes(l->dir);
@@ -179,7 +189,7 @@ static int recover_segments(struct recovery *c) {
     epochs_truncate_end(&o->epochs, l->end);
 
     enum recovery_action at_start = decide(c, log_start_rows);
-    if (at_start == RAISE_LOCAL_START && l->remote_start < 0) l->remote_start = l->start;
+    if (at_start == RAISE_LOCAL_START && l->remote_start < 0) l->remote_start = find_remote_start(l);
     if (at_start != KEEP_AS_FOUND) l->start = o->segments[0].base;
     if (l->remote_start >= l->start) l->remote_start = -1;
     epochs_truncate_start(&o->epochs, log_start_offset(l));

@@ -121,6 +121,22 @@ static int start_over(struct copy *c) {
     return log_start_over(c->l, &lineage, NULL, 0, COPY_NOW);
 }
 
+/* The checkpoints say nothing of a log that has just started over. */
+static void the_start_outlives_lost_checksums(void **state) {
+    struct copy *c = tiered_log();
+    struct lineage lineage = {
+        .at = (struct remote_epoch[]){{0, 1}, {7, 4}}, .n = 2, .start = 14, .local_start = 40};
+    assert_int_equal(log_start_over(c->l, &lineage, NULL, 0, COPY_NOW), 0);
+    copy_append(c, 4, 2);
+    copy_stop(c, STOP_KILL);
+    copy_put_text(c, copy_checksums_path(), "");
+
+    copy_start(c);
+    assert_int_equal(log_start_offset(c->l), 14);
+    assert_int_equal(log_local_start_offset(c->l), 40);
+    copy_destroy(c);
+}
+
 /* Called in each operation of the disk. Acts while a note is being written under a name of its own. */
 static void start_over_meanwhile(void *copy, bool sync) {
     static bool done;
@@ -455,6 +471,7 @@ static void the_simulator_learns_an_era_that_only_the_store_has(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(the_start_outlives_every_kind_of_stop),
+                                       cmocka_unit_test(the_start_outlives_lost_checksums),
                                        cmocka_unit_test(a_start_beyond_the_end_gives_up_no_remote_record),
                                        cmocka_unit_test(retention_is_not_the_logs_business),
                                        cmocka_unit_test(another_history_is_not_dropped),
