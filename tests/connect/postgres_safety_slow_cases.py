@@ -820,6 +820,82 @@ def a_new_partition_outlives_its_root():
         equal(first_row(node, "cards_1"), {"id": 1}, "the row of the partition")
 
 
+PARTITION, DETACH = "create table {t}_1 partition of {t} for values in (1)", "alter table {t} detach partition {t}_1"
+ROOT = "create table {t} (id int primary key) partition by list (id)"
+INSERT_CHILD, RENAME_CHILD = "insert into {t}_1 values (1, 'sesame')", "alter table {t}_1 rename pin to code"
+
+
+def expect_stop_at_former_child(table, pattern, before, statements, column="code"):
+    """Each story has its own database, because one story's tables would pass for relatives in the next."""
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("; ".join([*before, "create table plain (id int primary key)"]).format(t=table))
+        start(node, database, "one", {"column.exclude.list": pattern, "column.safe.list": ".*id,.*more", "snapshot.after.migration": "false"})
+        database.rows("insert into plain values (1)")
+        first_row(node, "plain")  # now the offsets have what the connector saw at its start
+
+        migrate_unseen(node, database, table, ["; ".join(statements)])
+        stop_and_exclude(node, f"{table}_1", column)
+        has_no_secret(node, f"{table}_1")
+
+
+@case(seconds=600, needs=())
+def a_partition_outlives_the_root_that_had_its_hidden_name():
+    drop = "drop table {t}"
+    expect_stop_at_former_child("early", ".*pin", [ROOT, ADD], [PARTITION, RENAME, INSERT, DETACH, drop])
+    expect_stop_at_former_child("late", "public.late.pin", [ROOT, ADD], [PARTITION, DETACH, RENAME_CHILD, INSERT_CHILD, drop])
+    expect_stop_at_former_child("added", "public.added.pin", [ROOT], [ADD, PARTITION, INSERT_CHILD, DETACH, drop], "pin")
+
+
+@case(seconds=600, needs=())
+def a_partition_outlives_the_sibling_that_showed_its_hidden_name():
+    sibling = "create table {t}_0 partition of {t} for values in (0)"
+    show = [ADD, "insert into {t} values (0, 'sesame')", RENAME, "alter table {t} add more int"]
+    leave = [INSERT, DETACH, "drop table {t}"]
+    expect_stop_at_former_child("newer", ".*pin", [ROOT, sibling], [*show, PARTITION, *leave])
+    expect_stop_at_former_child("known", ".*pin", [ROOT, sibling, PARTITION], [*show, *leave])
+
+
+@case(seconds=600, needs=())
+def a_parent_is_analyzed_after_its_unseen_child_has_left():
+    tables = ["create table {t} (id int primary key)", "create table {t}_1 (id int primary key)"]
+    story = ["alter table {t}_1 inherit {t}", ADD, INSERT_CHILD, "alter table {t}_1 no inherit {t}", "analyze {t}"]
+    expect_stop_at_former_child("cards", "public.cards.pin", tables, story, "pin")
+
+    wider = [table.replace("key)", "key, more int)") for table in tables]
+    renamed = [*story[:2], story[3], RENAME_CHILD, "insert into {t}_1 values (1, 0, 'sesame')", story[4]]
+    expect_stop_at_former_child("renamed", "public.renamed.pin", wider, renamed)
+
+
+@case(seconds=600, needs=())
+def a_new_partition_renames_its_hidden_column_after_the_detach():
+    root, story = f"{CREATE} partition by list (id)", [PARTITION, DETACH, RENAME_CHILD, INSERT_CHILD]
+    expect_stop_at_former_child("named", "public.named.pin", [root], story)
+    expect_stop_at_former_child("granted", ".*pin", [root], [*story, "grant select on {t}_1 to public"])
+
+
+@case(seconds=600, needs=())
+def a_new_partition_leaves_a_partition_that_hides_a_column():
+    middle = "create table cards partition of root default partition by list (id)"
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows(f'{CREATE.format(t="root")} partition by list (id); {middle}')
+        start(node, database, "one", {"column.exclude.list": "public.cards.pin", "snapshot.after.migration": "false"})
+        migrate_unseen(node, database, "cards", [PARTITION, INSERT_CHILD, DETACH])
+        equal(first_row(node, "cards_1"), {"id": 1}, "the row of the partition")
+
+
+@case(seconds=600, needs=())
+def new_tables_do_not_pass_for_partitions_of_a_dropped_root():
+    stories = {"fresh": "", "keyed": "alter table {t} alter id set default 1", "noted": "alter table {t} alter note set not null"}
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows(f'{CREATE.format(t="cards")} partition by list (id)')
+        start(node, database, "one", {"column.exclude.list": "public.cards.pin", "snapshot.after.migration": "false"})
+        create = "create table {t} (id int primary key, note text)"
+        statements = [f"{create}; {change}; insert into {{t}} values (1, 'n')".format(t=table) for table, change in stories.items()]
+        migrate_unseen(node, database, "cards", [*statements, "drop table {t}"])
+        for table in stories:
+            equal(first_row(node, table), {"id": 1, "note": "n"}, f"the row of {table}")
+
+
 @case(seconds=600, needs=())
 def a_new_partition_that_is_detached_or_whose_hidden_name_is_reused():
     partition = "create table {t}_1 partition of {t} for values in (1)"

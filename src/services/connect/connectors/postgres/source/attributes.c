@@ -41,24 +41,36 @@
     "   AND NOT (a.atthasdef OR a.attnotnull)"                                                               \
     "  ELSE age(a.xmin) BETWEEN 0 AND age(c.xmin) AND (a.xmin = d.xmin) IS NOT TRUE END THEN 2 ELSE 3 END"
 
+/* The age of the slot's catalog_xmin, and its oldest LSN. It takes the slot's name. */
+#define WITH_SLOT_SQL                                                                                        \
+    "WITH slot AS (SELECT max(age(catalog_xmin)) AS slot_age, max(restart_lsn - '0/0') AS slot_lsn"          \
+    " FROM pg_replication_slots WHERE slot_name = '%s') "
+
+/* ANALYZE clears relhassubclass when the last child has left, but that writes the row of the table `c`. */
+#define MAY_HAVE_HAD_CHILDREN_SQL                                                                            \
+    "(c.relkind = 'p' OR c.relhassubclass OR (age(c.xmin) BETWEEN 0 AND slot_age"                            \
+    " AND NOT (c.xmin = birth.xmin AND c.cmin::text::bigint <= birth.cmin::text::bigint + 1)))"
+
 /* Transactions do not commit in the order of their IDs, so the ID of a change settles nothing. But those
  * below the slot's catalog_xmin had ended before any change that the slot can still send. */
 static int query_attributes(struct postgres *db, const char *slot, const struct cdc_table *table,
                             struct cdc_attributes *attributes, struct connect_error *error) {
-    enum { NAME, VERSION, PAST, IS_OLD, IS_INHERITED, IS_TABLE_SETTLED, IS_LATE, KIND, HAS_CHILDREN, LSN };
+    enum { NAME, VERSION, PAST, IS_OLD, IS_INHERITED, IS_WRITTEN_ALONE };
+    enum { IS_TABLE_SETTLED = IS_WRITTEN_ALONE + 1, IS_LATE, KIND, HAS_CHILDREN, HAD_CHILDREN, SLOT, LSN };
     *attributes = (struct cdc_attributes){0};
 
     /* A dropped table gives one row, which has only the LSN. */
     struct pg_result *result;
     int rc = cdc_query(
         db, &result, error,
-        "WITH slot AS (SELECT max(age(catalog_xmin)) AS slot_age FROM pg_replication_slots"
-        " WHERE slot_name = '%s') "
+        WITH_SLOT_SQL
         "SELECT CASE WHEN NOT a.attisdropped THEN a.attname END, a.xmin, " PAST_SQL ","
         " age(a.xmin) NOT BETWEEN 0 AND slot_age, a.attinhcount > 0,"
+        " count(*) OVER (PARTITION BY a.xmin::text, a.cmin::text) = 1,"
         " c.xmin = birth.xmin OR age(c.xmin) NOT BETWEEN 0 AND slot_age,"
         " EXISTS (SELECT FROM pg_publication_rel p WHERE prrelid = c.oid AND NOT p.xmin = birth.xmin),"
-        " c.relkind, c.relkind = 'p' OR c.relhassubclass, " CDC_WAL_END_SQL " "
+        " c.relkind, c.relkind = 'p' OR c.relhassubclass, " MAY_HAVE_HAD_CHILDREN_SQL ","
+        " slot_lsn, " CDC_WAL_END_SQL " "
         "FROM slot LEFT JOIN (pg_attribute a JOIN pg_attribute birth USING (attrelid)"
         "  JOIN pg_class c ON c.oid = attrelid LEFT JOIN pg_attrdef d ON adrelid = c.oid AND adnum = "
         "a.attnum)"
@@ -67,11 +79,13 @@ static int query_attributes(struct postgres *db, const char *slot, const struct 
     if (rc) return rc;
 
     attributes->lsn = postgres_number(db, result, 0, LSN);
+    attributes->slot_lsn = postgres_number(db, result, 0, SLOT);
     attributes->is_dropped = !*postgres_text(db, result, 0, KIND);
     attributes->is_table_settled = postgres_bool(db, result, 0, IS_TABLE_SETTLED);
     attributes->is_published_late = postgres_bool(db, result, 0, IS_LATE);
     attributes->is_partitioned = *postgres_text(db, result, 0, KIND) == 'p';
     attributes->has_children = postgres_bool(db, result, 0, HAS_CHILDREN);
+    attributes->may_have_had_children = postgres_bool(db, result, 0, HAD_CHILDREN);
 
     for (int row = 0; !attributes->is_dropped && row < db->pq.ntuples(result); row++) {
         const char *name = postgres_text(db, result, row, NAME);
@@ -82,6 +96,8 @@ static int query_attributes(struct postgres *db, const char *slot, const struct 
             .is_inherited = postgres_bool(db, result, row, IS_INHERITED),
         };
         attribute.is_old = attribute.past == CDC_AS_CREATED || postgres_bool(db, result, row, IS_OLD);
+        attribute.may_be_renamed = attribute.past != CDC_AS_CREATED && attribute.past != CDC_AS_ADDED &&
+                                   postgres_bool(db, result, row, IS_WRITTEN_ALONE);
         attribute.is_unchanged = attribute.is_settled = attribute.is_old;
         vec_push(attributes, attribute);
     }
@@ -165,25 +181,37 @@ const char *cdc_attributes_name(const struct cdc_attributes *attributes, int64_t
 
 int cdc_attributes_guess_parents(struct postgres *db, const struct cdc_settings *settings,
                                  const struct cdc_attributes *attributes, const struct cdc_table *table,
-                                 enum cdc_candidates candidates, struct cdc_parents *parents,
-                                 struct connect_error *error) {
+                                 enum cdc_candidates candidates, bool may_have_renamed,
+                                 struct cdc_parents *parents, struct connect_error *error) {
+    /* Each column that the child may have renamed stands for any one column of the parent. */
+    int renamed = 0;
+    for (int at = 0; may_have_renamed && at < attributes->n; at++)
+        renamed += attributes->at[at].may_be_renamed;
+
     struct strbuf sql;
     strbuf_init(&sql, CDC_SQL_MAX);
     strbuf_addf(&sql,
-                "SELECT c.oid, nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
+                WITH_SLOT_SQL
+                "SELECT c.oid, nspname, relname FROM slot, pg_class c"
+                " JOIN pg_namespace n ON n.oid = relnamespace"
                 " JOIN pg_attribute birth ON birth.attrelid = c.oid AND birth.attnum = -1 "
-                "WHERE relkind IN ('r', 'p') AND NOT relispartition AND c.oid >= 16384 AND c.oid <> %u"
-                " AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0"
+                "WHERE (relkind = 'p' OR (relkind = 'r' AND NOT relispartition))"
+                " AND c.oid >= 16384 AND c.oid <> %u"
+                " AND %d >= (SELECT count(*) FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0"
                 "  AND attgenerated = '' AND xmin = birth.xmin AND cmin = birth.cmin AND attname NOT IN (''",
-                table->id);
+                settings->slot, table->id, renamed);
     for (int place = 0; place < table->columns_n; place++) {
         int number = cdc_attributes_find(attributes, table->columns[place].name);
         if (number && attributes->at[number - 1].past == CDC_AS_CREATED) continue;
+        if (number && renamed && attributes->at[number - 1].may_be_renamed) continue;
         strbuf_adds(&sql, ", ");
         postgres_add_text(&sql, kstr_of(table->columns[place].name));
     }
     strbuf_adds(&sql, "))");
-    if (candidates == CDC_TABLES_WITH_CHILDREN) strbuf_adds(&sql, " AND (relkind = 'p' OR relhassubclass)");
+    if (candidates == CDC_TABLES_WITH_CHILDREN)
+        strbuf_adds(&sql, " AND (relkind = 'p' OR relhassubclass)");
+    else if (candidates == CDC_DESPITE_ANALYZE)
+        strbuf_adds(&sql, " AND " MAY_HAVE_HAD_CHILDREN_SQL);
 
     struct pg_result *result;
     int rc = cdc_query_buffer(db, &sql, &result, error);

@@ -23,17 +23,20 @@ struct cdc_attribute {
     bool is_settled;   /* it has not been altered since the change */
     bool is_unchanged; /* it has not been altered since we last read it */
     bool is_inherited;
+    bool may_be_renamed; /* by the last command that wrote it: a rename writes no other attribute */
 };
 
 /* The attribute with the number N is at N - 1. */
 struct cdc_attributes {
     VEC_OF(struct cdc_attribute);
     int64_t lsn;           /* the end of the WAL when they were read */
+    int64_t slot_lsn;      /* the slot can send nothing older */
     bool is_table_settled; /* the table had today's name in all changes that the slot can still send */
     bool is_partitioned, has_children;
-    bool is_published_late; /* a publication got it after CREATE TABLE, so the slot may lack changes */
-    bool is_dropped;        /* the table is, so there are no attributes */
-    bool are_unknown;       /* the catalog does not explain the change, so any column may have any number */
+    bool may_have_had_children; /* in a change that the slot can still send */
+    bool is_published_late;     /* a publication got it after CREATE TABLE, so the slot may lack changes */
+    bool is_dropped;            /* the table is, so there are no attributes */
+    bool are_unknown; /* the catalog does not explain the change, so any column may have any number */
 };
 
 /* `seen` keeps their versions from one call to the next; free it with hashmap_free_with_values. Errors are
@@ -50,16 +53,20 @@ int cdc_attributes_find(const struct cdc_attributes *attributes, const char *nam
 /* Today's name of this number. NULL: it is dropped, or not known. */
 const char *cdc_attributes_name(const struct cdc_attributes *attributes, int64_t number);
 
-/* A table counts as having children if it is partitioned, or has had one since its last ANALYZE. */
-enum cdc_candidates { CDC_ALL_TABLES, CDC_TABLES_WITH_CHILDREN };
+enum cdc_candidates {
+    CDC_ALL_TABLES,
+    CDC_TABLES_WITH_CHILDREN, /* partitioned ones, and those that have had a child since their last ANALYZE */
+    CDC_DESPITE_ANALYZE,      /* also those that were written lately, as ANALYZE does after the last child */
+};
 
 /* For a table that may have left a parent unseen, which alters each inherited column. Adds to `parents` all
  * tables whose columns it may have inherited, if the settings might hide a column there. The attributes are
- * the table's own, or those of an ancestor that may have left with it. */
+ * the table's own, or those of an ancestor that may have left with it. With `may_have_renamed`, names
+ * may have changed since. */
 int cdc_attributes_guess_parents(struct postgres *db, const struct cdc_settings *settings,
                                  const struct cdc_attributes *attributes, const struct cdc_table *table,
-                                 enum cdc_candidates candidates, struct cdc_parents *parents,
-                                 struct connect_error *error);
+                                 enum cdc_candidates candidates, bool may_have_renamed,
+                                 struct cdc_parents *parents, struct connect_error *error);
 
 /* May the attribute with this number have had this name at the time of the change? */
 bool cdc_attributes_may_have_had_name(const struct cdc_attributes *attributes, int64_t number,

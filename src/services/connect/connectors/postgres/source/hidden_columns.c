@@ -5,7 +5,10 @@
  * 3. They get entries for the hidden names among those columns, and share their entries.
  *
  * The parents include those that the table has left, or may have left. The two have shared their columns
- * until then, so either may be the only one that still shows a column's hidden name. */
+ * until then, so either may be the only one that still shows a column's hidden name.
+ *
+ * Leaving alters all inherited columns in one command. So a new table whose first column is altered is a
+ * *stray*, until the slot has passed that command: it may have left any parent, also a dropped one. */
 #include "services/connect/connectors/postgres/source/hidden_columns.h"
 
 #include <strings.h>
@@ -32,7 +35,7 @@ struct review {
     struct cdc_attributes attributes;
     const struct review *model; /* for a dropped table, a parent that has all its columns; or NULL */
     VEC(int) own;               /* the table's entries, as indexes of hidden->all */
-    bool is_new_table;
+    bool is_new_table, is_stray;
     bool has_moved_ancestor; /* a current parent may have left its own parent lately */
     bool has_included; /* column.include.list has one of its columns, so it hides the others on purpose */
 };
@@ -93,6 +96,9 @@ static void keep_named_entry(struct review *review, int number, const char *sche
                                             .is_inherited = is_inherited});
         entry = own_entry(review, review->own.n - 1);
         mark_changed(review, entry);
+
+        if (review->attributes.is_dropped) entry->dropped_lsn = review->attributes.lsn;
+        review->hidden->has_unshared |= review->attributes.is_dropped;
     }
     if (review->attributes.has_children && !entry->is_of_parent) mark_changed(review, entry);
     entry->is_of_parent |= review->attributes.has_children;
@@ -166,25 +172,6 @@ static int remember_suspects(struct review *review, struct connect_error *error)
     return 0;
 }
 
-/* The catalog has nothing of a dropped parent, so its hidden names are the only sign of a child. */
-static int add_dropped_parents(struct review *review, struct connect_error *error) {
-    const struct cdc_attributes *attributes = &review->attributes;
-
-    vec_each (entry, &review->hidden->all) {
-        int number = entry->is_of_parent ? cdc_attributes_find(attributes, entry->name) : 0;
-        if (!number || attributes->at[number - 1].past == CDC_AS_CREATED) continue;
-
-        struct pg_result *result;
-        int rc = cdc_query(review->db, &result, error, "SELECT FROM pg_class WHERE oid = %u",
-                           (uint32_t)entry->table_id);
-        if (rc) return rc;
-        if (!review->db->pq.ntuples(result))
-            cdc_parents_add(&review->table->parents, 0, entry->schema, entry->table);
-        review->db->pq.clear(result);
-    }
-    return 0;
-}
-
 /* A column stays hidden if its table leaves a parent, or if the parent is renamed. The catalog does not say
  * where a dropped or detached table has belonged, so a new one counts as a child of each possible parent. */
 static int add_former_parents(struct review *review, struct connect_error *error) {
@@ -205,8 +192,7 @@ static int add_former_parents(struct review *review, struct connect_error *error
     int rc = 0;
     if (may_have_left)
         rc = cdc_attributes_guess_parents(review->db, review->settings, attributes, table, CDC_ALL_TABLES,
-                                          &table->parents, error);
-    if (may_have_left && !rc) rc = add_dropped_parents(review, error);
+                                          false, &table->parents, error);
 
     /* If the table still exists, begin_former_parents reviews these. */
     vec_each (parent, &seen->parents)
@@ -231,7 +217,134 @@ static int add_former_parents(struct review *review, struct connect_error *error
     return rc;
 }
 
-/* Step 1. Call end_review after an error too. */
+/* ---- dropped relatives ---- */
+
+static bool may_have_been_inherited(const struct cdc_attribute *attribute) {
+    return !attribute->is_inherited && attribute->past != CDC_AS_CREATED && attribute->past != CDC_AS_ADDED;
+}
+
+/* How many leading attributes the table may have had from a parent that it has left. One alone does not
+ * count, because ordinary migrations alter the key of a new table. */
+static int count_left_columns(const struct cdc_attributes *attributes) {
+    int count = 0;
+    while (count < attributes->n && may_have_been_inherited(&attributes->at[count])) count++;
+    return count > 1 ? count : 0;
+}
+
+/* The number of the attribute that may have had this name when its table left a parent, or 0. It counts as
+ * proof only if the attribute cannot have got the name later. */
+static int find_left_column(const struct cdc_attributes *attributes, const char *name, bool *is_proven) {
+    int number = name ? cdc_attributes_find(attributes, name) : 0;
+    if (number && attributes->at[number - 1].past == CDC_AS_CREATED) number = 0;
+
+    *is_proven = number && may_have_been_inherited(&attributes->at[number - 1]) &&
+                 !attributes->at[number - 1].may_be_renamed;
+    return number;
+}
+
+static void note_stray(struct review *review) {
+    const struct cdc_attributes *attributes = &review->attributes;
+    struct cdc_seen_table *seen = cdc_hidden_find_table(review->hidden, review->table->id);
+    if (!attributes->n) return;
+
+    bool is_unseen = review->is_new_table && review->hidden->newest_table != CDC_NEW_CONNECTOR;
+    bool stays_stray = seen->is_stray && !attributes->at[0].is_old;
+    review->is_stray = (is_unseen || stays_stray) && may_have_been_inherited(&attributes->at[0]);
+    if (review->is_stray != seen->is_stray) seen->is_unstored = review->hidden->has_unstored = true;
+    seen->is_stray = review->is_stray;
+}
+
+static int find_dropped(struct postgres *db, int64_t table_id, bool *is_dropped,
+                        struct connect_error *error) {
+    struct pg_result *result;
+    int rc = cdc_query(db, &result, error, "SELECT FROM pg_class WHERE oid = %u", (uint32_t)table_id);
+    if (rc) return rc;
+
+    *is_dropped = !db->pq.ntuples(result);
+    db->pq.clear(result);
+    return 0;
+}
+
+/* May this entry of another table be a column that the table has shared with it, and does not know of? */
+static bool may_be_of_relative(const struct review *review, const struct cdc_hidden_column *entry) {
+    if (entry->table_id == review->table->id) return false;
+    if (entry->dropped_lsn && entry->dropped_lsn < review->attributes.slot_lsn) return false;
+    if (former_protection(review->settings, entry, NULL) == CDC_UNPROTECTED) return false;
+
+    for (int i = 0; !review->is_stray && i < review->own.n; i++)
+        if (!strcmp(own_entry(review, i)->name, entry->name)) return false;
+
+    /* A sibling reveals a name by its unread changes, so it is known to be dropped. */
+    return entry->is_of_parent ? review->is_stray || entry->dropped_lsn
+                               : entry->dropped_lsn && !entry->is_suspected;
+}
+
+/* The entry goes to the column that has kept its name, or else to each column that may be inherited. */
+static void inherit_entry(struct review *review, struct cdc_hidden_column entry) {
+    bool is_proven;
+    int namesake = find_left_column(&review->attributes, entry.name, &is_proven);
+
+    /* A child's numbers are at most its parent's, so a higher one has taken the name from another column. */
+    if (entry.is_of_parent && namesake > entry.number) is_proven = false;
+    int doubtful = is_proven ? 0 : count_left_columns(&review->attributes);
+
+    for (int number = 1; number <= review->attributes.n; number++) {
+        if (number != namesake && number > doubtful) continue;
+
+        if (entry.is_suspected) {
+            keep_entry(review, number, NULL, entry.name, true);
+        } else if (entry.is_of_parent || entry.is_inherited) {
+            cdc_parents_add(&review->table->parents, 0, entry.schema, entry.table);
+            keep_named_entry(review, number, entry.schema, entry.table, entry.name, false, true);
+        } else {
+            remember(review, number, entry.name);
+        }
+    }
+}
+
+/* A pattern whose tables are all missing may be for a parent that was dropped before we saw its column. */
+static int inherit_pattern(struct review *review, const struct cdc_hidden_name *pattern,
+                           struct connect_error *error) {
+    const struct cdc_attributes *attributes = &review->attributes;
+    int left = count_left_columns(attributes);
+    if (!left || !pattern->table.n) return 0;
+
+    bool exists, is_proven;
+    int rc = cdc_find_matching_table(review->db, &pattern->table, &exists, error);
+    if (rc || exists) return rc;
+
+    int namesake = find_left_column(attributes, pattern->column, &is_proven);
+    for (int number = 1; number <= left; number++)
+        if (number == namesake || !is_proven) keep_entry(review, number, NULL, pattern->text, true);
+    return 0;
+}
+
+/* The catalog has nothing of a dropped parent or sibling. So a stray, and a table whose parent is dropped,
+ * count as relatives of each dropped table. */
+static int inherit_from_dropped(struct review *review, struct connect_error *error) {
+    struct cdc_hidden_columns *hidden = review->hidden;
+    bool may_be_orphan = review->is_stray;
+    bool has_left_lately = count_left_columns(&review->attributes) && !review->attributes.at[0].is_old;
+    int rc = 0;
+    vec_each (parent, &cdc_hidden_find_table(hidden, review->table->id)->parents)
+        if (!rc && !may_be_orphan && has_left_lately)
+            rc = find_dropped(review->db, parent->id, &may_be_orphan, error);
+
+    for (int i = 0, known = hidden->all.n; !rc && may_be_orphan && i < known; i++) {
+        bool is_dropped = false;
+        if (may_be_of_relative(review, &hidden->all.at[i]))
+            rc = find_dropped(review->db, hidden->all.at[i].table_id, &is_dropped, error);
+        if (is_dropped) inherit_entry(review, hidden->all.at[i]);
+    }
+
+    for (int i = 0; !rc && review->is_stray && i < review->settings->hidden_names.n; i++)
+        rc = inherit_pattern(review, &review->settings->hidden_names.at[i], error);
+    return rc;
+}
+
+/* ---- step 1 ---- */
+
+/* Call end_review after an error too. */
 static int begin_review(struct review *review, struct connect_error *error) {
     struct cdc_hidden_columns *hidden = review->hidden;
     struct cdc_attributes *attributes = &review->attributes;
@@ -250,6 +363,7 @@ static int begin_review(struct review *review, struct connect_error *error) {
     /* A table may have been created and dropped between two reads of the catalog. */
     bool was_seen = cdc_hidden_find_table(hidden, table->id)->last_column;
     review->is_new_table = table->id > hidden->newest_table || (attributes->are_unknown && !was_seen);
+    note_stray(review);
     rc = add_former_parents(review, error);
     if (rc) return rc;
 
@@ -270,7 +384,9 @@ static int begin_review(struct review *review, struct connect_error *error) {
     }
 
     /* Suspects are sought only once, so that is left to a review that has the table's name and parents. */
-    return seeks_suspects ? remember_suspects(review, error) : 0;
+    if (!seeks_suspects) return 0;
+    rc = remember_suspects(review, error);
+    return rc ? rc : inherit_from_dropped(review, error);
 }
 
 static void end_review(struct review *review) {
@@ -280,6 +396,38 @@ static void end_review(struct review *review) {
 }
 
 /* ---- the rule ---- */
+
+/* Was the first attribute altered lately by a command that altered another one too? */
+static bool shows_leaving(const struct review *child) {
+    if (!child->attributes.n) return false;
+
+    const struct cdc_attribute *first = &child->attributes.at[0];
+    return (child->is_stray || !first->is_old) && may_have_been_inherited(first) && !first->may_be_renamed;
+}
+
+/* A guess needs only fitting columns, so it also finds tables that show no sign of having been a parent.
+ * Any migration looks like the ANALYZE that clears that sign, so then the child must show one. */
+static bool has_had_children(const struct review *parent, const struct review *child) {
+    return parent->attributes.has_children || parent->is_recalled ||
+           (parent->attributes.may_have_had_children && shows_leaving(child));
+}
+
+/* A child that we never saw attached has not shared its entries, so it may have renamed the parent's column
+ * after it left. That is only a doubt about the child, so nothing passes to the parent by it. */
+static bool may_be_renamed_since(const struct review *child, int64_t number, const struct review *parent,
+                                 int64_t original) {
+    const struct cdc_attributes *attributes = &child->attributes;
+    if (!parent->is_former || !has_had_children(parent, child)) return false;
+    if (number < 1 || number > count_left_columns(attributes)) return false;
+
+    bool was_attached = cdc_hidden_find_table(child->hidden, child->table->id)->parents.n;
+    bool has_left_unseen = !was_attached && shows_leaving(child) && !attributes->at[number - 1].is_old;
+    if (!child->is_stray && !has_left_unseen) return false;
+
+    bool is_proven;
+    find_left_column(attributes, cdc_attributes_name(&parent->attributes, original), &is_proven);
+    return !is_proven && attributes->at[number - 1].may_be_renamed;
+}
 
 /* May the child's attribute `number`, which a change calls `name`, be the parent's attribute `original`? */
 static bool may_be_inherited(const struct review *child, int64_t number, const char *name,
@@ -311,7 +459,8 @@ static bool may_be(const struct review *review, int place, const struct review *
     if (attributes->are_unknown) return may_be_inherited(review, 0, name, owner, original);
     for (int number = place + 1; number <= attributes->n; number++)
         if (cdc_attributes_may_be(attributes, table, place, number) &&
-            may_be_inherited(review, number, name, owner, original))
+            (may_be_inherited(review, number, name, owner, original) ||
+             may_be_renamed_since(review, number, owner, original)))
             return true;
     return false;
 }
@@ -444,16 +593,11 @@ static void remember_columns(struct review *review) {
     }
 }
 
-/* A guess needs only fitting columns, so it also finds tables that show no sign of having been a parent. */
-static bool has_had_children(const struct review *parent) {
-    return parent->attributes.has_children || parent->is_recalled;
-}
-
 /* May the two attributes be one column? While both exist and the child is attached, they have one name. */
 static bool may_share(const struct review *child, int64_t number, const char *name,
                       const struct review *parent, int64_t original) {
     const char *today = cdc_attributes_name(&child->attributes, number);
-    bool may_differ = parent->is_former && has_had_children(parent);
+    bool may_differ = parent->is_former && has_had_children(parent, child);
     if (today && !may_differ) return cdc_attributes_find(&parent->attributes, today) == original;
     return may_be_inherited(child, number, name, parent, original);
 }
@@ -465,7 +609,8 @@ static bool is_known_to_parent(const struct review *child, const struct cdc_hidd
     for (int i = 0; parent->is_former && i < parent->own.n; i++) {
         const struct cdc_hidden_column *original = own_entry(parent, i);
         if (!strcmp(original->name, entry->name) &&
-            may_share(child, entry->number, entry->name, parent, original->number))
+            (may_share(child, entry->number, entry->name, parent, original->number) ||
+             may_be_renamed_since(child, entry->number, parent, original->number)))
             return true;
     }
     return false;
@@ -473,7 +618,7 @@ static bool is_known_to_parent(const struct review *child, const struct cdc_hidd
 
 /* One child may reveal a hidden name, and the parent keeps it for the others. */
 static void share_with_parent(const struct review *child, struct review *parent) {
-    if (!has_had_children(parent)) return;
+    if (!has_had_children(parent, child)) return;
 
     int entries_before = parent->own.n;
     for (int i = 0; i < child->own.n; i++) {
@@ -500,7 +645,10 @@ static void share_with_child(struct review *child, const struct review *parent) 
 
         for (int number = 1; number <= child->attributes.n; number++) {
             const char *today = cdc_attributes_name(&child->attributes, number);
-            if (!today || !may_share(child, number, today, parent, entry.number)) continue;
+            if (!today) continue;
+            if (!may_share(child, number, today, parent, entry.number) &&
+                !may_be_renamed_since(child, number, parent, entry.number))
+                continue;
 
             if (entry.is_suspected)
                 keep_entry(child, number, NULL, entry.name, true);
@@ -553,16 +701,19 @@ static bool may_have_left_lately(const struct cdc_attributes *attributes) {
 /* The same for all parents that an existing table has left or may have left, alone or with an ancestor. */
 static int begin_former_parents(struct review *review, struct reviews *parents, struct connect_error *error) {
     struct cdc_parents guessed = {0};
+    enum cdc_candidates candidates = shows_leaving(review) ? CDC_DESPITE_ANALYZE : CDC_TABLES_WITH_CHILDREN;
+    bool may_have_renamed = review->is_stray && count_left_columns(&review->attributes);
+
     int rc = 0;
-    if (may_have_left_lately(&review->attributes))
+    if (review->is_stray || may_have_left_lately(&review->attributes))
         rc = cdc_attributes_guess_parents(review->db, review->settings, &review->attributes, review->table,
-                                          CDC_TABLES_WITH_CHILDREN, &guessed, error);
+                                          candidates, may_have_renamed, &guessed, error);
 
     vec_each (parent, parents) {
         if (rc || !parent->is_current || !may_have_left_lately(&parent->attributes)) continue;
         review->has_moved_ancestor = true;
         rc = cdc_attributes_guess_parents(review->db, review->settings, &parent->attributes, review->table,
-                                          CDC_TABLES_WITH_CHILDREN, &guessed, error);
+                                          CDC_TABLES_WITH_CHILDREN, false, &guessed, error);
     }
 
     vec_each (about, &cdc_hidden_find_table(review->hidden, review->table->id)->parents)

@@ -31,6 +31,7 @@ struct cdc_seen_table {
     char *key_columns;   /* those that keys may have (hidden_keys.c), or NULL */
     bool is_key_reviewed;
     bool was_sent;              /* the connector had been sending the table when this task started */
+    bool is_stray;              /* it was new, and may have left a parent unseen (hidden_columns.c) */
     struct cdc_parents parents; /* all that it has had, if a pattern might hide a column of theirs */
     bool is_unstored;
 };
@@ -45,7 +46,7 @@ struct cdc_hidden_columns {
     struct hashmap tables;        /* struct cdc_seen_table, by id */
     struct hashmap seen_versions; /* see cdc_attributes_read */
     int64_t newest_table;         /* the connector sees a table with a higher OID for the first time */
-    bool has_unshared;            /* a parent has new entries, which its former children may need */
+    bool has_unshared;            /* a table has new entries, which its former relatives may need */
     bool has_unstored;
 };
 

@@ -56,6 +56,7 @@ static void load_offset(struct cdc_hidden_columns *hidden, const struct jvalue *
     if (seen && !seen->key_columns) {
         seen->key_columns = xstrdup(key_columns);
         seen->is_key_reviewed = jvalue_is(jvalue_get(json, "reviewed"), J_TRUE);
+        seen->is_stray = jvalue_is(jvalue_get(json, "stray"), J_TRUE);
         jvalue_integer(jvalue_get(json, "last_column"), 0, NUMBER_MAX, &seen->last_column);
     }
 
@@ -128,6 +129,7 @@ static void write_table(struct cdc_seen_table *seen, struct json *json) {
     json_int(json, "last_column", seen->last_column);
     json_text(json, "key_columns", seen->key_columns ?: "");
     json_bool(json, "reviewed", seen->is_key_reviewed);
+    json_bool(json, "stray", seen->is_stray);
 
     json_open_member(json, "parents", '[');
     vec_each (parent, &seen->parents) {
