@@ -17,7 +17,7 @@ enum recovery_fact {
 
     /* Its markers (markers.h) and checksums. */
     KEEPS_GAPS = 1 << 7,
-    LACKS_FILES = 1 << 8,
+    LACKS_FILES = 1 << 8,    /* and has not started over yet */
     WAS_INCOMPLETE = 1 << 9, /* before this recovery */
     IS_INCOMPLETE = 1 << 10,
     SUMS_LOST = 1 << 11,       /* it had a checksum file, which cannot be used */

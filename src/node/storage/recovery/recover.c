@@ -58,7 +58,7 @@ static uint32_t gather_facts(const struct recovery *c) {
     if (l->config->cleanup_compact) facts |= COMPACTED;
 
     if (l->has_gaps) facts |= KEEPS_GAPS;
-    if (l->lacks_files) facts |= LACKS_FILES;
+    if (log_must_rebuild(l)) facts |= LACKS_FILES;
     if (c->found.incomplete) facts |= WAS_INCOMPLETE;
     if (log_is_incomplete(l)) facts |= IS_INCOMPLETE;
     if (o->checksums_loss != CHECKSUMS_NOT_LOST) facts |= SUMS_LOST;
@@ -212,7 +212,10 @@ static int recover_segments(struct recovery *c) {
  * tell the gaps of a compacted log from a loss. */
 static int distrust_files(const struct recovery *c) {
     struct log *l = c->log;
-    if (l->lacks_files) return 0; /* it is fetched again anyway */
+    if (l->lacks_files) {
+        loss_note(l, "its checksums are lost"); /* a rebuild that has begun starts over */
+        return 0;
+    }
 
     l->epochs_unproven = true;
     bool has_gaps = l->config->cleanup_compact || l->has_gaps || l->clean_point > l->start;

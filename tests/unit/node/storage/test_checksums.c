@@ -600,6 +600,38 @@ static void a_rebuilt_log_stays_complete_after_a_power_cut(void **state) {
     copy_destroy(c);
 }
 
+/* Returns a stopped log that has fetched 15 of 20 records again, in several segments. */
+static struct copy *interrupt_rebuild(enum stop how) {
+    struct copy *c = copy_create(5);
+    copy_append(c, 3, 2);
+    log_lock(c->l);
+    loss_note(c->l, "a test says so");
+    assert_int_equal(log_rebuild(c->l, 20, COPY_NOW), 0);
+    log_unlock(c->l);
+    for (int step = 0; step < 15; step++) append_step(c, step);
+    copy_stop(c, how);
+    return c;
+}
+
+/* The rebuild continues at the log's end, so nothing would fill the gap. */
+static void a_power_cut_leaves_no_gap_in_a_rebuild(void **state) {
+    struct copy *c = interrupt_rebuild(STOP_POWER_CUT);
+    int64_t second = 1;
+    while (fs_unlink(sim_disk_fs(c->disk), copy_path(second, ".log"))) assert_true(++second < 10);
+    copy_start(c);
+    assert_true(log_lacks_files(c->l) && !log_must_rebuild(c->l));
+    assert_int_equal(log_end_offset(c->l), second);
+    copy_destroy(c);
+}
+
+static void a_rebuild_without_its_checksums_starts_over(void **state) {
+    struct copy *c = interrupt_rebuild(STOP_KILL);
+    copy_put_text(c, copy_checksums_path(), "");
+    copy_start(c);
+    assert_true(log_must_rebuild(c->l));
+    copy_destroy(c);
+}
+
 static void a_rebuild_leaves_no_file_of_an_older_folder(void **state) {
     struct listing older;
     struct copy *c = used_copy(true, &older);
@@ -711,6 +743,8 @@ int main(void) {
         cmocka_unit_test(a_new_segment_inherits_nothing_from_files_of_its_name),
         cmocka_unit_test(an_emptied_folder_is_remembered_after_a_power_cut),
         cmocka_unit_test(a_rebuilt_log_stays_complete_after_a_power_cut),
+        cmocka_unit_test(a_power_cut_leaves_no_gap_in_a_rebuild),
+        cmocka_unit_test(a_rebuild_without_its_checksums_starts_over),
         cmocka_unit_test(a_rebuild_leaves_no_file_of_an_older_folder),
         cmocka_unit_test(the_tag_of_lost_batches_never_names_others),
         cmocka_unit_test(the_tag_of_deleted_batches_never_names_others),
