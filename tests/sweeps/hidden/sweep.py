@@ -15,7 +15,7 @@ TIMEOUT = float(os.environ.get("TEST_TIMEOUT") or 120)
 TABLES = 6
 PARTS = ("key", "value", "headers")
 PATTERNS = {"exact": "public.{table}.{column}", "for-the-table": r"public\.{table}\.{column}.*", "for-all": r".*\.{column}", "suffix": ".*{column}"}
-EXPOSED = re.compile(r"under the name public\.(t\d+)(_\d+)?\.(\w+)\.")
+EXPOSED = re.compile(r"under the name public\.((?:t|zz)\d+)(_\d+)?\.(\w+)\.")
 OTHERS = re.compile(r"about its columns ([\w, ]+)\.")
 IN_KEY = re.compile(r"The column (\w+) of public\.(t\d+)")
 
@@ -73,7 +73,7 @@ class Case:
             table, child, likeliest = exposed.groups("")
             others = OTHERS.search(trace)
             for column in [likeliest, *(others[1].split(", ") if others else ())]:
-                is_secret = column in self.tables[table].names_of_secrets
+                is_secret = table in self.tables and column in self.tables[table].names_of_secrets  # those of catch_up have none
                 self.extend("column.exclude.list" if is_secret else "column.safe.list", rf"public\.{table}{child}\.{column}")
                 if not is_secret:
                     self.trial.apart.add("the source asks about a public column")
