@@ -74,7 +74,9 @@ def odd_settings(world):
     if origin == "of-neighbour":
         leave_in_pooled_session(world, draw(world, "writer"))
 
-    before = world.beside_sink(CHANGED) if world.pooler else []
+    # PgBouncer itself sets a client's encoding and date style back after another client's. Only another value would be inherited, and
+    # docs/reference/data/connectors/postgres-sink.md promises no more.
+    before = world.beside_sink("select name, setting from pg_settings") if world.pooler else []
     yield
     if world.pooler and (inherited := [pair for pair in world.beside_sink(CHANGED) if pair not in before]):
         world.trial.find("the sink changes a shared session", "pooler", str(inherited))
