@@ -311,6 +311,11 @@ int consume_positions_check(struct consume_positions *ps, const rd_kafka_message
         place->must_seek = true;
         forget_leader(place); /* it may have been replaced */
     }
+
+    /* The log has all that was taken. So librdkafka has gone back by itself, after an offset out of range. */
+    bool is_proven = place && place->is_answered && place->history.bytes.len;
+    if (is_proven && m->offset < place->next) place->must_seek = true;
+
     if (place && place->must_seek) {
         *is_outdated = true;
         if (place->next < 0) place->next = m->offset < place->trusted_end ? m->offset : place->trusted_end;
