@@ -217,7 +217,7 @@ static int filter(struct clean_filter *f, struct record_iter *it, const uint8_t 
     }
     bool new = batch_magic(b) >= 2;
     bool set_horizon = (k->tombstones || v->empty_marker) && (!new || !batch_has_horizon(b));
-    set_horizon |= new &&has_copied_horizon(f, b) && (k->tombstones || batch_is_control(b));
+    if (new && (k->tombstones || batch_is_control(b))) set_horizon |= has_copied_horizon(f, b);
     if (new && k->count == k->total && !set_horizon) {
         strbuf_add(out, b, n);
         return 0;
