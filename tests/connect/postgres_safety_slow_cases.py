@@ -825,11 +825,11 @@ ROOT = "create table {t} (id int primary key) partition by list (id)"
 INSERT_CHILD, RENAME_CHILD = "insert into {t}_1 values (1, 'sesame')", "alter table {t}_1 rename pin to code"
 
 
-def expect_stop_at_former_child(table, pattern, before, statements, column="code"):
+def expect_stop_at_former_child(table, pattern, before, statements, column="code", safe=".*id,.*more"):
     """Each story has its own database, because one story's tables would pass for relatives in the next."""
     with logical_postgres() as database, ConnectNode() as node:
         database.rows("; ".join([*before, "create table plain (id int primary key)"]).format(t=table))
-        start(node, database, "one", {"column.exclude.list": pattern, "column.safe.list": ".*id,.*more", "snapshot.after.migration": "false"})
+        start(node, database, "one", {"column.exclude.list": pattern, "column.safe.list": safe, "snapshot.after.migration": "false"})
         database.rows("insert into plain values (1)")
         first_row(node, "plain")  # now the offsets have what the connector saw at its start
 
@@ -871,6 +871,62 @@ def a_new_partition_renames_its_hidden_column_after_the_detach():
     root, story = f"{CREATE} partition by list (id)", [PARTITION, DETACH, RENAME_CHILD, INSERT_CHILD]
     expect_stop_at_former_child("named", "public.named.pin", [root], story)
     expect_stop_at_former_child("granted", ".*pin", [root], [*story, "grant select on {t}_1 to public"])
+
+
+@case(seconds=600, needs=())
+def a_column_is_dropped_before_a_new_partition_leaves():
+    root = "create table {t} (%s, more int, pin text) partition by list (id)"
+    second, first = root % "id int primary key, old int", root % "old int, id int primary key"
+    drop, insert = "alter table {t} drop old", "insert into {t}_1 values (1, 0, 'sesame')"
+    story = [PARTITION, drop, DETACH, RENAME_CHILD, insert]
+    expect_stop_at_former_child("second", "public.second.pin", [second], story)
+    expect_stop_at_former_child("first", "public.first.pin", [first], story)
+
+    # The dropped column is the hidden one, and only the change has its last name.
+    story = [PARTITION, RENAME, INSERT, "alter table {t} drop code", DETACH, "drop table {t}"]
+    expect_stop_at_former_child("itself", "public.itself.pin", [ROOT, ADD], story, safe=".*id")
+
+
+@case(seconds=600, needs=())
+def a_new_child_inherits_the_hidden_column_after_one_of_its_own():
+    # With a TOAST table from the start, the catalog proves that the parent's new column was never renamed.
+    parent = "create table {t} (id int primary key, more text, furthermore int)"
+    leave = ["create table {t}_1 (own int, primary key (id)) inherits ({t})", ADD, "alter table {t}_1 no inherit {t}"]
+    insert, drop = "insert into {t}_1 (id, %s) values (1, 'sesame')", "drop table {t}"
+    expect_stop_at_former_child("renamed", "public.renamed.pin", [parent], [*leave, RENAME_CHILD, insert % "code"])
+    expect_stop_at_former_child("orphan", "public.orphan.pin", [parent], [*leave, insert % "pin", drop], "pin")
+    expect_stop_at_former_child("twice", "public.twice.pin", [parent], [*leave, RENAME_CHILD, insert % "code", drop])
+
+
+@case(seconds=600, needs=())
+def a_guessed_parent_approves_no_column():
+    root = "create table %s (id int primary key, more int, pin text%s) partition by list (id)"
+    story = ["drop table other", PARTITION, DETACH, RENAME_CHILD, "insert into {t}_1 values (1, 0, 'sesame')"]
+    roots = [root % ("other", ", code text"), root % ("{t}", "")]
+    expect_stop_at_former_child("cards", r".*\.pin", roots, story, safe=".*id,.*more,public.other.code")
+
+
+@case(seconds=600, needs=())
+def a_dropped_root_is_forgotten_once_the_slot_has_passed_it():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows(f'{CREATE.format(t="cards")} partition by list (id); create table plain (id serial primary key)')
+        start(node, database, "one", {"column.exclude.list": r".*\.pin", "snapshot.after.migration": "false"})
+        database.rows("insert into plain default values")
+        first_row(node, "plain")  # now the offsets have the root's hidden column
+
+        migrate_unseen(node, database, "cards", ["drop table {t}", "insert into plain default values"])
+        node.wait_records("one.public.plain", 2)
+        [[lsn]] = database.rows("select pg_current_wal_insert_lsn()")
+
+        def has_slot_passed():
+            database.rows("checkpoint")  # the slot restarts only where the log lists the running transactions
+            database.rows("insert into plain default values")
+            return database.rows(f"select from pg_replication_slots where restart_lsn > '{lsn}'")
+
+        wait_for(has_slot_passed, "the slot to pass the drop", TIMEOUT, 0.5)
+        create = "create table {t} (a int, b int, note text); alter table {t} add primary key (a, b)"
+        migrate_unseen(node, database, "pairs", [f"{create}; insert into {{t}} values (1, 2, 'n')"])
+        equal(first_row(node, "pairs"), {"a": 1, "b": 2, "note": "n"}, "the row of the new table")
 
 
 @case(seconds=600, needs=())

@@ -345,7 +345,7 @@ static int check_generated_copies(const struct cdc_check *check, struct cdc_tabl
     for (int row = 0; row < db->pq.ntuples(result); row++) {
         const char *copy = postgres_text(db, result, row, 0), *original = postgres_text(db, result, row, 1);
         if (cdc_protection_in_table(table, check->settings, original) != CDC_HIDDEN ||
-            cdc_table_matches(table, &check->settings->safe_columns, copy))
+            cdc_table_approves(table, check->settings, copy))
             continue;
 
         for (int i = 0; i < table->columns_n; i++) {
@@ -369,7 +369,7 @@ static const struct cdc_column *find_exposed_column(const struct cdc_settings *s
         const struct cdc_column *column = &root->columns[i];
         if (cdc_protection_of_name(settings, schema, partition, column->name) == CDC_HIDDEN &&
             cdc_protection_in_table(root, settings, column->name) != CDC_HIDDEN && column->is_in_value &&
-            !cdc_table_matches(root, &settings->safe_columns, column->name))
+            !cdc_table_approves(root, settings, column->name))
             return column;
     }
     return NULL;
@@ -409,7 +409,7 @@ static bool awaits_hidden_column(const struct cdc_settings *settings, const stru
     bool has_hidden_column = false;
     for (int i = 0; i < table->columns_n; i++)
         has_hidden_column |= cdc_protection_in_table(table, settings, table->columns[i].name) == CDC_HIDDEN;
-    if (!has_hidden_column || cdc_table_matches(table, &settings->safe_columns, "anycolumn")) return false;
+    if (!has_hidden_column || cdc_table_approves(table, settings, "anycolumn")) return false;
 
     for (int k = 0; k < settings->hidden_names.n; k++) {
         const struct cdc_hidden_name *pattern = &settings->hidden_names.at[k];

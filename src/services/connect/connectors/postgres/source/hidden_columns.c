@@ -196,7 +196,8 @@ static int add_former_parents(struct review *review, struct connect_error *error
 
     /* If the table still exists, begin_former_parents reviews these. */
     vec_each (parent, &seen->parents)
-        cdc_parents_add(&table->parents, is_unknown ? parent->id : 0, parent->schema, parent->name);
+        cdc_parents_add(&table->parents, is_unknown ? parent->id : 0, parent->schema, parent->name)
+            ->was_seen = true;
 
     /* Its parent may be dropped too, and then only the other children remember it. */
     if (may_have_left && is_unknown) {
@@ -219,16 +220,34 @@ static int add_former_parents(struct review *review, struct connect_error *error
 
 /* ---- dropped relatives ---- */
 
+/* From a parent that the table has left. A dropped attribute stays marked as inherited after that. */
 static bool may_have_been_inherited(const struct cdc_attribute *attribute) {
+    if (!attribute->name) return true;
     return !attribute->is_inherited && attribute->past != CDC_AS_CREATED && attribute->past != CDC_AS_ADDED;
 }
 
-/* How many leading attributes the table may have had from a parent that it has left. One alone does not
+/* The first attribute that leaving a parent would have altered, or NULL. Leaving skips those that are dropped
+ * by then. */
+static const struct cdc_attribute *find_first_column(const struct cdc_attributes *attributes) {
+    for (int at = 0; at < attributes->n; at++) {
+        const struct cdc_attribute *attribute = &attributes->at[at];
+        if (attribute->name || (!attribute->is_inherited && !attribute->is_old)) return attribute;
+    }
+    return NULL;
+}
+
+/* Does the table begin with two attributes that may be from a parent that it has left? One alone does not
  * count, because ordinary migrations alter the key of a new table. */
-static int count_left_columns(const struct cdc_attributes *attributes) {
-    int count = 0;
-    while (count < attributes->n && may_have_been_inherited(&attributes->at[count])) count++;
-    return count > 1 ? count : 0;
+static bool has_left_columns(const struct cdc_attributes *attributes) {
+    const struct cdc_attribute *first = find_first_column(attributes);
+    if (!first || !may_have_been_inherited(first)) return false;
+    return attributes->n > 1 && may_have_been_inherited(&attributes->at[1]);
+}
+
+/* Such an attribute may have any number, because a column that the parent adds follows the child's own. */
+static bool may_be_left_column(const struct cdc_attributes *attributes, int64_t number) {
+    if (number < 1 || number > attributes->n) return false;
+    return has_left_columns(attributes) && may_have_been_inherited(&attributes->at[number - 1]);
 }
 
 /* The number of the attribute that may have had this name when its table left a parent, or 0. It counts as
@@ -245,22 +264,26 @@ static int find_left_column(const struct cdc_attributes *attributes, const char 
 static void note_stray(struct review *review) {
     const struct cdc_attributes *attributes = &review->attributes;
     struct cdc_seen_table *seen = cdc_hidden_find_table(review->hidden, review->table->id);
-    if (!attributes->n) return;
+    const struct cdc_attribute *first = find_first_column(attributes);
+    if (!first) return;
 
     bool is_unseen = review->is_new_table && review->hidden->newest_table != CDC_NEW_CONNECTOR;
-    bool stays_stray = seen->is_stray && !attributes->at[0].is_old;
-    review->is_stray = (is_unseen || stays_stray) && may_have_been_inherited(&attributes->at[0]);
+    bool stays_stray = seen->is_stray && !first->is_old;
+    review->is_stray = (is_unseen || stays_stray) && may_have_been_inherited(first);
     if (review->is_stray != seen->is_stray) seen->is_unstored = review->hidden->has_unstored = true;
     seen->is_stray = review->is_stray;
 }
 
-static int find_dropped(struct postgres *db, int64_t table_id, bool *is_dropped,
+/* Sets `dropped_lsn` to the end of the WAL if the table is dropped, and otherwise to 0. */
+static int find_dropped(struct postgres *db, int64_t table_id, int64_t *dropped_lsn,
                         struct connect_error *error) {
     struct pg_result *result;
-    int rc = cdc_query(db, &result, error, "SELECT FROM pg_class WHERE oid = %u", (uint32_t)table_id);
+    int rc = cdc_query(db, &result, error,
+                       "SELECT " CDC_WAL_END_SQL " WHERE NOT EXISTS (SELECT FROM pg_class WHERE oid = %u)",
+                       (uint32_t)table_id);
     if (rc) return rc;
 
-    *is_dropped = !db->pq.ntuples(result);
+    *dropped_lsn = db->pq.ntuples(result) ? postgres_number(db, result, 0, 0) : 0;
     db->pq.clear(result);
     return 0;
 }
@@ -275,8 +298,7 @@ static bool may_be_of_relative(const struct review *review, const struct cdc_hid
         if (!strcmp(own_entry(review, i)->name, entry->name)) return false;
 
     /* A sibling reveals a name by its unread changes, so it is known to be dropped. */
-    return entry->is_of_parent ? review->is_stray || entry->dropped_lsn
-                               : entry->dropped_lsn && !entry->is_suspected;
+    return entry->is_of_parent || (entry->dropped_lsn && !entry->is_suspected);
 }
 
 /* The entry goes to the column that has kept its name, or else to each column that may be inherited. */
@@ -286,10 +308,9 @@ static void inherit_entry(struct review *review, struct cdc_hidden_column entry)
 
     /* A child's numbers are at most its parent's, so a higher one has taken the name from another column. */
     if (entry.is_of_parent && namesake > entry.number) is_proven = false;
-    int doubtful = is_proven ? 0 : count_left_columns(&review->attributes);
 
     for (int number = 1; number <= review->attributes.n; number++) {
-        if (number != namesake && number > doubtful) continue;
+        if (number != namesake && (is_proven || !may_be_left_column(&review->attributes, number))) continue;
 
         if (entry.is_suspected) {
             keep_entry(review, number, NULL, entry.name, true);
@@ -306,16 +327,16 @@ static void inherit_entry(struct review *review, struct cdc_hidden_column entry)
 static int inherit_pattern(struct review *review, const struct cdc_hidden_name *pattern,
                            struct connect_error *error) {
     const struct cdc_attributes *attributes = &review->attributes;
-    int left = count_left_columns(attributes);
-    if (!left || !pattern->table.n) return 0;
-
     bool exists, is_proven;
+    int namesake = find_left_column(attributes, pattern->column, &is_proven);
+    if (!pattern->table.n || (!namesake && !has_left_columns(attributes))) return 0;
+
     int rc = cdc_find_matching_table(review->db, &pattern->table, &exists, error);
     if (rc || exists) return rc;
 
-    int namesake = find_left_column(attributes, pattern->column, &is_proven);
-    for (int number = 1; number <= left; number++)
-        if (number == namesake || !is_proven) keep_entry(review, number, NULL, pattern->text, true);
+    for (int number = 1; number <= attributes->n; number++)
+        if (number == namesake || (!is_proven && may_be_left_column(attributes, number)))
+            keep_entry(review, number, NULL, pattern->text, true);
     return 0;
 }
 
@@ -323,18 +344,20 @@ static int inherit_pattern(struct review *review, const struct cdc_hidden_name *
  * count as relatives of each dropped table. */
 static int inherit_from_dropped(struct review *review, struct connect_error *error) {
     struct cdc_hidden_columns *hidden = review->hidden;
-    bool may_be_orphan = review->is_stray;
-    bool has_left_lately = count_left_columns(&review->attributes) && !review->attributes.at[0].is_old;
+    const struct cdc_attributes *attributes = &review->attributes;
+    bool has_left_lately = has_left_columns(attributes) && !find_first_column(attributes)->is_old;
+    int64_t parent_dropped_lsn = 0;
     int rc = 0;
     vec_each (parent, &cdc_hidden_find_table(hidden, review->table->id)->parents)
-        if (!rc && !may_be_orphan && has_left_lately)
-            rc = find_dropped(review->db, parent->id, &may_be_orphan, error);
+        if (!rc && !review->is_stray && !parent_dropped_lsn && has_left_lately)
+            rc = find_dropped(review->db, parent->id, &parent_dropped_lsn, error);
 
+    bool may_be_orphan = review->is_stray || parent_dropped_lsn;
     for (int i = 0, known = hidden->all.n; !rc && may_be_orphan && i < known; i++) {
-        bool is_dropped = false;
+        int64_t dropped_lsn = 0;
         if (may_be_of_relative(review, &hidden->all.at[i]))
-            rc = find_dropped(review->db, hidden->all.at[i].table_id, &is_dropped, error);
-        if (is_dropped) inherit_entry(review, hidden->all.at[i]);
+            rc = find_dropped(review->db, hidden->all.at[i].table_id, &dropped_lsn, error);
+        if (dropped_lsn) inherit_entry(review, hidden->all.at[i]);
     }
 
     for (int i = 0; !rc && review->is_stray && i < review->settings->hidden_names.n; i++)
@@ -399,9 +422,9 @@ static void end_review(struct review *review) {
 
 /* Was the first attribute altered lately by a command that altered another one too? */
 static bool shows_leaving(const struct review *child) {
-    if (!child->attributes.n) return false;
+    const struct cdc_attribute *first = find_first_column(&child->attributes);
+    if (!first) return false;
 
-    const struct cdc_attribute *first = &child->attributes.at[0];
     return (child->is_stray || !first->is_old) && may_have_been_inherited(first) && !first->may_be_renamed;
 }
 
@@ -418,7 +441,7 @@ static bool may_be_renamed_since(const struct review *child, int64_t number, con
                                  int64_t original) {
     const struct cdc_attributes *attributes = &child->attributes;
     if (!parent->is_former || !has_had_children(parent, child)) return false;
-    if (number < 1 || number > count_left_columns(attributes)) return false;
+    if (!may_be_left_column(attributes, number) || attributes->at[number - 1].is_inherited) return false;
 
     bool was_attached = cdc_hidden_find_table(child->hidden, child->table->id)->parents.n;
     bool has_left_unseen = !was_attached && shows_leaving(child) && !attributes->at[number - 1].is_old;
@@ -509,7 +532,7 @@ static void find_doubts(const struct review *review, const struct review *owner,
             column->may_be_renamed_hidden |= needed == CDC_HIDDEN && strcmp(column->name, entry->name) != 0;
             if (!cdc_table_includes(table, settings, column->name) ||
                 cdc_protection_in_table(table, settings, column->name) >= needed ||
-                cdc_table_matches(table, &settings->safe_columns, column->name))
+                cdc_table_approves(table, settings, column->name))
                 continue;
 
             doubts->has_place[place] = true;
@@ -695,14 +718,15 @@ static int begin_parent(const struct review *child, const struct cdc_parent *abo
 
 /* Leaving a parent alters the inherited columns, which come first in a table that was created as a child. */
 static bool may_have_left_lately(const struct cdc_attributes *attributes) {
-    return attributes->n ? !attributes->at[0].is_old : attributes->are_unknown;
+    const struct cdc_attribute *first = find_first_column(attributes);
+    return first ? !first->is_old : attributes->are_unknown;
 }
 
 /* The same for all parents that an existing table has left or may have left, alone or with an ancestor. */
 static int begin_former_parents(struct review *review, struct reviews *parents, struct connect_error *error) {
     struct cdc_parents guessed = {0};
     enum cdc_candidates candidates = shows_leaving(review) ? CDC_DESPITE_ANALYZE : CDC_TABLES_WITH_CHILDREN;
-    bool may_have_renamed = review->is_stray && count_left_columns(&review->attributes);
+    bool may_have_renamed = review->is_stray && has_left_columns(&review->attributes);
 
     int rc = 0;
     if (review->is_stray || may_have_left_lately(&review->attributes))
@@ -784,4 +808,23 @@ int cdc_hidden_remember_parent(struct cdc_hidden_columns *hidden, struct postgre
     int rc = begin_review(&parent, error);
     end_review(&parent);
     return rc;
+}
+
+static bool is_listed(const struct cdc_list *list, int64_t table_id) {
+    for (int i = 0; i < list->n; i++)
+        if (list->at[i].id == table_id) return true;
+    return false;
+}
+
+int cdc_hidden_note_dropped_parents(struct cdc_hidden_columns *hidden, struct postgres *db,
+                                    const struct cdc_list *reviewed, struct connect_error *error) {
+    vec_each (entry, &hidden->all) {
+        /* A parent that was dropped after the list was read may have left a child that the list lacks. */
+        if (!entry->is_of_parent || entry->dropped_lsn || is_listed(reviewed, entry->table_id)) continue;
+
+        int rc = find_dropped(db, entry->table_id, &entry->dropped_lsn, error);
+        if (rc) return rc;
+        if (entry->dropped_lsn) entry->is_unstored = hidden->has_unstored = true;
+    }
+    return 0;
 }

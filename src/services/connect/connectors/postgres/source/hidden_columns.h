@@ -11,6 +11,7 @@
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SOURCE_HIDDEN_COLUMNS_H
 
 #include "base/hashmap.h"
+#include "services/connect/connectors/postgres/source/catalog.h"
 #include "services/connect/connectors/postgres/source/table.h"
 #include "services/connect/interfaces/source.h"
 
@@ -73,5 +74,9 @@ int cdc_hidden_review(struct cdc_hidden_columns *hidden, struct postgres *db, st
 int cdc_hidden_remember_parent(struct cdc_hidden_columns *hidden, struct postgres *db, uint32_t id,
                                const char *schema, const char *name, const struct cdc_settings *settings,
                                struct connect_error *error);
+/* Notes when parents were dropped, so that new tables stop counting as their children once the slot has
+ * passed that. Call it after the review of the list's tables, which gives former children their entries. */
+int cdc_hidden_note_dropped_parents(struct cdc_hidden_columns *hidden, struct postgres *db,
+                                    const struct cdc_list *reviewed, struct connect_error *error);
 
 #endif

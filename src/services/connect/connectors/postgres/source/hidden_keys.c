@@ -9,11 +9,6 @@
 #include "base/mem.h"
 #include "services/connect/connectors/postgres/source/masks.h"
 
-static bool is_approved(const struct cdc_table *table, const struct cdc_settings *settings,
-                        const char *name) {
-    return cdc_table_matches(table, &settings->safe_columns, name);
-}
-
 static bool is_masked_or_excluded(const struct cdc_table *table, const struct cdc_settings *settings,
                                   const char *name) {
     return cdc_protection_in_table(table, settings, name) == CDC_HIDDEN;
@@ -24,7 +19,7 @@ const struct cdc_column *cdc_find_hidden_key(const struct cdc_table *table,
     for (int i = 0; i < table->key_n; i++) {
         const struct cdc_column *column = &table->columns[table->key[i]];
         if (is_masked_or_excluded(table, settings, column->name) &&
-            !is_approved(table, settings, column->name))
+            !cdc_table_approves(table, settings, column->name))
             return column;
     }
     return NULL;
@@ -86,7 +81,7 @@ const struct cdc_column *cdc_hidden_keys_review(struct cdc_hidden_columns *hidde
         bool is_hidden = is_masked_or_excluded(table, settings, column->name);
         bool is_omitted = !is_hidden && !cdc_table_includes(table, settings, column->name);
         bool is_old_key = (has_sent_keys && !seen->is_key_reviewed) || was_sent(hidden, table, column);
-        bool is_accepted = is_old_key || is_approved(table, settings, column->name) ||
+        bool is_accepted = is_old_key || cdc_table_approves(table, settings, column->name) ||
                            (is_omitted && is_usual_omitted_key(seen, table, column));
         if (!is_accepted && (is_hidden || is_omitted)) exposed = column;
 

@@ -630,6 +630,7 @@ static int compare_tables(struct cdc_migrations *migrations, struct cdc_list *li
     struct observations tables = {0};
     int rc = note_partitioned_tables(migrations, list, error);
     if (!rc) rc = observe_tables(migrations, list, &tables, error);
+    if (!rc) rc = cdc_hidden_note_dropped_parents(migrations->hidden, migrations->check.db, list, error);
     vec_each (table, &tables) {
         if (rc)
             free(table->fingerprint.names);

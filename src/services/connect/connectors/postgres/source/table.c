@@ -38,10 +38,12 @@ static int fail_memory(struct connect_error *error) {
 
 /* ---- patterns ---- */
 
-void cdc_parents_add(struct cdc_parents *parents, uint32_t id, const char *schema, const char *name) {
+struct cdc_parent *cdc_parents_add(struct cdc_parents *parents, uint32_t id, const char *schema,
+                                   const char *name) {
     vec_each (parent, parents)
-        if (!strcmp(parent->schema, schema) && !strcmp(parent->name, name)) return;
+        if (!strcmp(parent->schema, schema) && !strcmp(parent->name, name)) return parent;
     vec_push(parents, (struct cdc_parent){id, xstrdup(schema), xstrdup(name)});
+    return &parents->at[parents->n - 1];
 }
 
 void cdc_parents_free(struct cdc_parents *parents) {
@@ -59,6 +61,17 @@ bool cdc_table_matches(const struct cdc_table *table, const struct cdc_patterns 
         if (cdc_patterns_find(patterns, parent->schema, parent->name, column) >= 0) return true;
     }
     return cdc_patterns_find(patterns, table->schema, table->name, column) >= 0;
+}
+
+bool cdc_table_approves(const struct cdc_table *table, const struct cdc_settings *settings,
+                        const char *column) {
+    const struct cdc_patterns *safe = &settings->safe_columns;
+    for (int i = 0; i < table->parents.n; i++) {
+        const struct cdc_parent *parent = &table->parents.at[i];
+        if (!parent->is_current && !parent->was_seen) continue;
+        if (cdc_patterns_find(safe, parent->schema, parent->name, column) >= 0) return true;
+    }
+    return cdc_patterns_find(safe, table->schema, table->name, column) >= 0;
 }
 
 /* A parent may be a guess, so its name can exclude a column but never include one. */

@@ -36,6 +36,7 @@ struct cdc_parent {
     uint32_t id; /* 0: only its name matters */
     char *schema, *name;
     bool is_current; /* today's catalog lists it as a parent */
+    bool was_seen;   /* the catalog has listed it as a parent before, so it is no guess */
 };
 
 struct cdc_parents {
@@ -126,12 +127,16 @@ int cdc_schemas_make(struct cdc_schemas *schemas, struct connect_schemas *pool, 
 struct cdc_table *cdc_table_create(uint32_t id, const char *schema, const char *name, char identity);
 void cdc_table_destroy(struct cdc_table *table); /* NULL is allowed */
 
-/* Copies the names, unless a parent has them already. */
-void cdc_parents_add(struct cdc_parents *parents, uint32_t id, const char *schema, const char *name);
+/* Copies the names, unless a parent has them already. Returns that parent, valid until the next call. */
+struct cdc_parent *cdc_parents_add(struct cdc_parents *parents, uint32_t id, const char *schema,
+                                   const char *name);
 void cdc_parents_free(struct cdc_parents *parents);
 /* Does a pattern match this column under the name of the table, or of one of its parents? */
 bool cdc_table_matches(const struct cdc_table *table, const struct cdc_patterns *patterns,
                        const char *column);
+/* Does column.safe.list match it, under the name of the table or of a parent that is no guess? */
+bool cdc_table_approves(const struct cdc_table *table, const struct cdc_settings *settings,
+                        const char *column);
 /* Do the connector's lists let the records' values have this column? */
 bool cdc_table_includes(const struct cdc_table *table, const struct cdc_settings *settings,
                         const char *column);
