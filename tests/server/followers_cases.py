@@ -244,6 +244,25 @@ def a_loss_passes_for_no_gap_without_the_checksums():
         equal(keys(nodes[3]), {b"kept", b"filler"}, "the keys that the replica serves")
 
 
+@case(needs=(), seconds=120)
+def equal_keys_do_not_vouch_for_transactions():
+    """Without its marker, the aborted record would share the outcome of its producer's next transaction."""
+    with cluster(log_cleaner_enable="false") as nodes:
+        create(nodes, [3, 1, 2], COMPACTED)
+        write(nodes[3], [(b"k", b"aborted")], attributes=TRANSACTIONAL, producerId=7, producerEpoch=0, baseSequence=0)
+        abort(nodes[3], 7)
+        wait_for(lambda: write(nodes[3], [(b"k", b"1")]) and len(glob.glob(f"{nodes[3].data}/t-0/*.log")) > 2, "two closed segments")
+        written = read(nodes[3])
+        stop(nodes[3])
+        empty_checksums(nodes[3])
+
+        nodes[3].start()
+        wait_for(lambda: nodes[3].says("it may lack the markers of transactions"), "the comparison", 60)
+        await_isr(nodes[1], [1, 2, 3])
+        elect(nodes[3])
+        equal(read(nodes[3]), written, "the records that the replica serves")
+
+
 def empty_checksums(node):
     for path in pathlib.Path(node.data, "t-0").glob(".ottla-checksums-*"):
         path.write_bytes(b"")

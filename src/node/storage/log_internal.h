@@ -340,6 +340,8 @@ struct abort_entry {
 int segment_read_aborts(struct log *l, struct segment *s, struct abort_entry **e, int *n);
 /* The same for callers that can cope with a wrong index: 1 if it is one, with its entries. */
 int segment_read_any_aborts(struct log *l, struct segment *s, struct abort_entry **e, int *n);
+/* 1: the index does not begin with the entries that its sum stands for. After a crash it may have more. */
+int segment_has_lost_aborts(struct log *l, struct segment *s);
 struct abort_search {
     int64_t from, to; /* wanted: those whose markers lie at or after `from`, and which began below `to` */
     struct log_aborts *found;

@@ -89,6 +89,18 @@ int segment_read_any_aborts(struct log *l, struct segment *s, struct abort_entry
     return wrong;
 }
 
+int segment_has_lost_aborts(struct log *l, struct segment *s) {
+    uint8_t *bytes;
+    size_t len;
+    int wrong = read_file(l, s, &bytes, &len);
+
+    struct index_sum known = s->sums.aborts;
+    if (wrong > 0 && index_sum_is_known(known) && known.size <= len)
+        wrong = sum_of(bytes, known.size).crc != known.crc;
+    free(bytes);
+    return wrong;
+}
+
 int segment_distrust_aborts(struct log *l, const struct segment *s) {
     if (log_is_incomplete(l) && l->damage->incomplete <= s->base) return 0;
     if (this_thread.hurries || log_turns_reader_away(l)) return OE_AGAIN;

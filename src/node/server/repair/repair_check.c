@@ -1,5 +1,5 @@
-/* See repair_check.h. A rebuild discards this replica's records, so it needs more than a doubt: to compute
- * its digest, the other replica has just verified all of its own. */
+/* See repair_check.h. A rebuild discards this replica's records, so another must be able to replace
+ * them: to compute its digest, that one has just verified all of its own. */
 #include "node/server/repair/repair_check.h"
 
 #include "base/log.h"
@@ -18,6 +18,7 @@ enum verdict {
     NO_VERDICT,
     SAME,
     DIFFERENT,
+    UNPROVEN,  /* the same keys, but a record that a later one supersedes may have lost its abort marker */
     OVERTAKEN, /* different, but a cleaning beyond the offsets that both have may explain that */
     NO_DIGESTS /* the other broker cannot compute any */
 };
@@ -67,7 +68,11 @@ static enum verdict compare_with(struct replica *p, int32_t broker, const struct
     struct log_digest own, others;
     answer = copies_digest(round->copies, broker, p, &request, other.bytes, round->is_interrupted, &others);
     if (answer != COPY_GIVEN || !digest_own(p->log, &request, round, &own)) return NO_VERDICT;
-    return compare_digests(&request, &own, &others);
+
+    /* A replica that is unchecked itself is no better than this one. */
+    enum verdict verdict = compare_digests(&request, &own, &others);
+    bool may_lack_markers = own.first_transaction >= 0 && own.first_transaction < repaired_end;
+    return verdict == SAME && may_lack_markers && !*is_unchecked ? UNPROVEN : verdict;
 }
 
 /* Asks the in-sync followers. One that is unchecked itself may be the one that is wrong, so a difference
@@ -128,7 +133,8 @@ static bool can_take_over(const struct replica *p, int32_t broker, int32_t leade
 static void act_on(struct replica *p, enum verdict verdict, int32_t broker, int32_t leader_epoch) {
     /* A replica that is behind can wait long for a clear verdict, and nobody counts on it yet. */
     if (verdict == OVERTAKEN) verdict = p->leads || p->in_isr || p->eligible ? NO_VERDICT : DIFFERENT;
-    if (verdict == DIFFERENT && !can_take_over(p, broker, leader_epoch)) verdict = NO_VERDICT;
+    bool must_rebuild = verdict == DIFFERENT || verdict == UNPROVEN;
+    if (must_rebuild && !can_take_over(p, broker, leader_epoch)) verdict = NO_VERDICT;
 
     if (verdict == NO_DIGESTS)
         LOG_WARN(
@@ -142,6 +148,8 @@ static void act_on(struct replica *p, enum verdict verdict, int32_t broker, int3
 
     if (verdict == DIFFERENT)
         loss_note(p->log, "after its repair, its keys differ from another replica's");
+    else if (verdict == UNPROVEN)
+        loss_note(p->log, "after its repair, it may lack the markers of transactions");
     else if (verdict != NO_VERDICT)
         log_end_check(p->log);
     p->repair_failed = log_needs_check(p->log);

@@ -64,6 +64,7 @@ struct digesting *digest_begin(struct log *l, const struct digest_request *reque
     struct digesting *d = xcalloc(1, sizeof *d);
     *d = (struct digesting){.log = l,
                             .request = *request,
+                            .digest.first_transaction = -1,
                             .pass = request->by_key ? PASS_TRANSACTIONS : PASS_BATCHES,
                             .next = request->from,
                             .shares = 1,
@@ -135,20 +136,21 @@ static void add_record(struct digesting *d, const struct record *r) {
 /* ---- by key ---- */
 
 static int note_transaction(struct digesting *d, const uint8_t *batch, size_t size) {
-    if (!is_transactional(batch)) return 0;
+    /* A marker that the cleaner has emptied ends nothing, as for the state of the producers. */
+    if (!is_transactional(batch) || !batch_count(batch)) return 0;
     int64_t id = batch_producer_id(batch);
 
     if (!is_marker(batch)) {
-        if (!batch_count(batch) || hashmap_get(&d->open, &id, sizeof id)) return 0;
+        if (hashmap_get(&d->open, &id, sizeof id)) return 0;
+        if (d->digest.first_transaction < 0) d->digest.first_transaction = batch_base_offset(batch);
         struct open_transaction *t = xmalloc(sizeof *t);
         *t = (struct open_transaction){id, batch_base_offset(batch)};
         hashmap_put(&d->open, &t->producer_id, sizeof t->producer_id, t);
         return 0;
     }
 
-    /* A marker that the cleaner has emptied has no records left to decide about. */
-    struct control_record marker = {.type = CONTROL_COMMIT};
-    if (batch_count(batch) && control_read(batch, size, &marker)) return OE_CORRUPT;
+    struct control_record marker;
+    if (control_read(batch, size, &marker)) return OE_CORRUPT;
     struct open_transaction *t = hashmap_del(&d->open, &id, sizeof id);
     if (t && marker.type == CONTROL_ABORT)
         vec_push(&d->aborts, (struct abort_entry){id, t->first_offset, batch_last_offset(batch)});

@@ -266,10 +266,15 @@ static int recover_whole_segment(struct recovery *c, struct segment *s, struct r
 
     /* The old transaction index stays until the end: it may be all that knows of a damaged marker. */
     if (!err) err = segment_read_any_aborts(l, s, &r->aborts, &r->abort_count);
-    if (err > 0) err = 0;
+    if (err > 0) err = segment_has_lost_aborts(l, s);
+    bool has_lost_aborts = err > 0;
+    if (has_lost_aborts) err = 0;
     r->reach = s->sums.reach;
     if (!err) err = read_batches(c, s, 0, s->base, r);
-    if (!err) err = segment_replace_aborts(l, s, r->rebuilt.at, r->rebuilt.n);
+
+    /* A new index would hide from the repair that nobody knows whether a damaged marker was an abort. */
+    bool stays_wrong = has_lost_aborts && log_is_incomplete(l) && damage_from(l, s, 0);
+    if (!err && !stays_wrong) err = segment_replace_aborts(l, s, r->rebuilt.at, r->rebuilt.n);
     vec_free(&r->rebuilt);
     free(r->aborts);
     r->aborts = NULL;

@@ -106,11 +106,11 @@ static bool has_seen(const struct log *l, const struct lost_part *part, int64_t 
     return record < part->range->from && (record < l->damage->unseen_from || record >= l->damage->unseen_to);
 }
 
-/* Where bytes are missing, whole files may be, and with them the index that would list an abort. */
-static bool may_lack_an_index(const struct log *l, int64_t from) {
+/* Might an abort from this part on be in no index? Where bytes are missing, whole files may be. */
+static bool may_lack_an_index(struct log *l, const struct lost_part *part) {
     for (int i = 0; l->damage && i < l->damage->count; i++)
-        if (!l->damage->ranges[i].size && l->damage->ranges[i].to > from) return true;
-    return false;
+        if (!l->damage->ranges[i].size && l->damage->ranges[i].to > part->from) return true;
+    return segment_has_lost_aborts(l, log_floor(l, part->range->segment)) != 0;
 }
 
 static bool has_ended(const struct log *l, const struct lost_marker *txn) {
@@ -154,7 +154,7 @@ static int list_commits(struct log *l, const struct lost_part *part, const struc
                         struct lost_markers *commits, struct lost_markers *doubtful,
                         struct lost_markers *unknown) {
     const struct producers *p = &before->producers;
-    bool has_every_index = !may_lack_an_index(l, part->from);
+    bool has_every_index = !may_lack_an_index(l, part);
 
     for (int i = 0; i < p->ongoing.n; i++) {
         struct lost_marker txn = marker_of(p, p->ongoing.at[i].producer_id);

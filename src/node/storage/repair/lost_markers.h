@@ -9,8 +9,8 @@
  *            noted that (log.decided), or its coordinator says so
  *
  * A wrong commit would show aborted records, so none is written in doubt: if other damage lies between the
- * producer's last record and the hole, if recovery has not seen that record, or if a file is missing whose
- * index might have listed the abort.
+ * producer's last record and the hole, if recovery has not seen that record, or if an index that might have
+ * listed the abort is damaged or missing.
  *
  * One owner. */
 #ifndef OTTLA_NODE_STORAGE_LOST_MARKERS_H

@@ -40,7 +40,6 @@
 #include "node/storage/journal/journal_internal.h"
 #include "node/storage/keys/key_internal.h"
 #include "node/storage/directory/logdir_internal.h"
-#include "node/storage/repair/loss.h"
 #include "node/storage/repair/lost_markers.h"
 
 enum {
@@ -658,33 +657,22 @@ static void mark_as_dirty(struct log *l, int64_t from) {
     l->dir->stale = true;
 }
 
-static bool has_marker_at(const struct repair *r, int64_t offset) {
+static bool has_transactions(const struct repair *r) {
     const uint8_t *bytes = (const uint8_t *)r->batches.s;
-    for (size_t at = 0; at < r->batches.len; at += (size_t)batch_peek(bytes + at, r->batches.len - at)) {
-        const uint8_t *b = bytes + at;
-        if (batch_magic(b) == 2 && batch_base_offset(b) == offset)
-            return batch_is_control(b) && batch_count(b);
-    }
+    for (size_t at = 0; at < r->batches.len; at += (size_t)batch_peek(bytes + at, r->batches.len - at))
+        if (batch_magic(bytes + at) == 2 && batch_is_transactional(bytes + at)) return true;
+
+    for (const struct segment *s = r->log->open->segments; s <= log_active(r->log); s++)
+        if (s->has_aborts) return true;
     return false;
 }
 
-/* A cleaned copy may lack an abort marker that this log's index still lists. Consumers and the cleaner would
- * then take the producer's next transactions for aborted. An incomplete log derives its index again. */
-static int check_abort_markers(const struct repair *r) {
+/* The other replica has been cleaned differently, so the piece may lack a marker that was here, or bring back
+ * records that were gone. The transaction indexes are derived again, and the keys must be compared. */
+static int doubt_mixed_log(const struct repair *r) {
     struct log *l = r->log;
-    if (!r->compacted || !r->has_copy || log_is_incomplete(l)) return 0;
-
-    struct abort_entry *aborts;
-    int count, err = segment_read_any_aborts(l, log_floor(l, r->range.segment), &aborts, &count);
-    if (err < 0) return err;
-
-    for (int i = 0; i < count; i++) {
-        int64_t marker = aborts[i].last_offset;
-        if (marker >= r->range.from && marker >= r->start && marker < r->next && !has_marker_at(r, marker))
-            loss_note(l, "an abort marker is damaged, and the other replica has cleaned it away");
-    }
-    free(aborts);
-    return 0;
+    if (r->next > l->unchecked_end) l->unchecked_end = r->next;
+    return has_transactions(r) ? damage_make_incomplete(l, l->open->segments[0].base) : 0;
 }
 
 static int write_piece(struct repair *r, int64_t now_ms) {
@@ -696,12 +684,11 @@ static int write_piece(struct repair *r, int64_t now_ms) {
 
     /* A producer may still wait for records that are given up, and must not be told that they are there. */
     if (!err && repair_loses_uncommitted(r)) err = damage_make_incomplete(l, r->range.segment);
-    if (!err) err = check_abort_markers(r);
     if (err) return err;
 
-    /* segment_begin_repair saves both. Of bytes that are missing, nobody knows the size. */
+    /* segment_begin_repair saves what these two change. Of bytes that are missing, nobody knows the size. */
     bool may_differ = r->batches.len + bytes_left(r) != r->range.size || !r->range.size;
-    if (r->compacted && r->has_copy && may_differ && r->next > l->unchecked_end) l->unchecked_end = r->next;
+    if (r->compacted && r->has_copy && may_differ && (err = doubt_mixed_log(r))) return err;
     if (r->has_records) mark_as_dirty(l, r->first);
 
     struct segment *s = log_floor(l, r->range.segment);

@@ -921,6 +921,71 @@ static void a_damaged_marker_does_not_join_two_transactions(void **state) {
     }
 }
 
+/* Only the index could tell that it was aborted. */
+static void without_its_index_a_lost_marker_is_no_commit(void **state) {
+    for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++) {
+        struct copy *c = copy_create(SEGMENT);
+        append_in_transaction(c, 7, 0);
+        int64_t marker = append_marker(c, 7, 1, false);
+        append_in_transaction(c, 7, 1);
+        copy_stop(c, STOP_CLEAN);
+        copy_start(c);
+
+        copy_put_text(c, copy_path(0, ".txnindex"), "");
+        lose_batch(c, marker, how);
+        assert_string_equal(outcomes(c), "o_o");
+        copy_destroy(c);
+    }
+}
+
+/* Repairs the first range with the first segment of `from`, less the bytes from `cleaned` to `kept`. */
+static void repair_from_cleaned(struct copy *c, struct copy *from, int64_t cleaned, int64_t kept) {
+    uint8_t bytes[1024];
+    size_t size;
+    const uint8_t *all = sim_disk_bytes(from->disk, copy_path(0, ".log"), &size);
+    memcpy(bytes, all, (size_t)cleaned);
+    memcpy(bytes + cleaned, all + kept, size - (size_t)kept);
+
+    struct repair_copy copy = {bytes, size - (size_t)(kept - cleaned), INT64_MAX, true};
+    struct repair *r = repair_begin(c->l, 0);
+    assert_int_equal(repair_offer(r, &copy), REPAIR_USEFUL);
+    assert_int_equal(repair_apply(r, COPY_NOW, "a test"), 0);
+    repair_end(r);
+    assert_int_equal(log_complete(c->l, COPY_NOW), 0);
+}
+
+/* An entry without its marker would make the producer's next transactions look aborted. */
+static void an_abort_that_the_other_copy_has_cleaned_away_leaves_the_index(void **state) {
+    static const uint8_t zeros[256];
+    struct copy *copies[2];
+    int64_t second = 0;
+    for (int i = 0; i < 2; i++) {
+        copies[i] = copy_create(SEGMENT);
+        copies[i]->config.cleanup_compact = true;
+        append_transaction(copies[i], false);
+        second = log_size(copies[i]->l);
+        append_transaction(copies[i], true);
+    }
+
+    struct copy *c = copies[0];
+    copy_overwrite(c, 0, zeros, (size_t)second, 0);
+    copy_let_time_pass(c);
+    assert_int_equal(log_verify_from(c->l, 0), 0);
+    repair_from_cleaned(c, copies[1], 0, second);
+    assert_true(log_needs_check(c->l));
+
+    struct log_slice slice;
+    struct arena arena;
+    arena_init(&arena, 4096);
+    log_lock(c->l);
+    assert_int_equal(log_read(c->l, 0, 4096, 4, true, &arena, &slice), 0);
+    log_unlock(c->l);
+    assert_int_equal(slice.aborted_count, 0);
+    file_unref(slice.file);
+    arena_free(&arena);
+    for (int i = 0; i < 2; i++) copy_destroy(copies[i]);
+}
+
 /* ---- several copies ---- */
 
 static void copies_that_are_damaged_at_different_places_repair_each_other(void **state) {
@@ -1223,6 +1288,8 @@ int main(void) {
         cmocka_unit_test(an_epoch_below_the_log_start_is_not_believed),
         cmocka_unit_test(repaired_records_are_cleaned_again),
         cmocka_unit_test(a_damaged_marker_does_not_join_two_transactions),
+        cmocka_unit_test(without_its_index_a_lost_marker_is_no_commit),
+        cmocka_unit_test(an_abort_that_the_other_copy_has_cleaned_away_leaves_the_index),
         cmocka_unit_test(a_destroyed_marker_is_written_again),
         cmocka_unit_test(the_last_transaction_stays_committed_without_its_marker),
         cmocka_unit_test(after_a_power_cut_a_later_epoch_shows_the_commit),
