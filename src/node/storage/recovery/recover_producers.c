@@ -69,6 +69,16 @@ static int await_snapshot(struct log *l) {
     return damage_make_incomplete(l, o->segments[0].base);
 }
 
+/* The cleaner may have removed the marker of a transaction that the loaded snapshot has open, and a replay
+ * would leave that open for good. A repair sets the clean point back, so an incomplete log cannot go by it. */
+static bool is_snapshot_outdated(const struct log *l) {
+    const struct producers *p = &l->open->producers;
+    if (!p->ongoing.n || !l->open->count || p->end_offset >= log_active(l)->base) return false;
+
+    bool may_be_cleaned = l->config->cleanup_compact || l->has_gaps;
+    return p->end_offset < l->clean_point || (may_be_cleaned && log_is_incomplete(l));
+}
+
 /* The state of producers at offset `to`: a snapshot and the batches since. */
 int recover_producers(struct log *l, int64_t to, int64_t now_ms, bool add_aborts) {
     struct log_open *o = l->open;
@@ -78,6 +88,7 @@ int recover_producers(struct log *l, int64_t to, int64_t now_ms, bool add_aborts
                              l->config->producer_id_expiration_ms);
     if (!err && !o->producers.snapshot_count && log_misses_remote_producers(l)) err = await_snapshot(l);
     if (err) return err;
+    if (is_snapshot_outdated(l)) producers_clear(&o->producers, log_start_offset(l));
     producers_resume_era(&o->producers, &o->epochs);
 
     struct segment *s = o->count ? log_floor(l, o->producers.end_offset) : NULL;

@@ -23,7 +23,8 @@
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/move.h"
 #include "node/storage/log_internal.h"
-#include "node/storage/repair/damage.h"
+#include "node/storage/repair/damage_internal.h"
+#include "node/storage/repair/repair.h"
 #include "ticking.h"
 
 enum { DAY = 86400000 };
@@ -541,6 +542,46 @@ static void a_producers_last_marker_is_kept(void **state) {
     assert_content(e, "0..0 p1\n1..1 p1 marker *\n5..5 5:x=4\n");
 }
 
+/* The snapshot at the second segment's base has the transaction open, and its marker is gone. */
+static void a_recovery_does_not_reopen_a_cleaned_transaction(void **state) {
+    struct env *e = *state;
+    put(e, "kept=1");
+    put_txn(e, "a=1", 1);
+    roll(e);
+    end_txn(e, 1, true);
+    put(e, "also=1");
+    roll(e);
+    e->config.segment_bytes = (int32_t)log_size(e->l) / 4 + 10; /* so that these two are never merged */
+    e->config.producer_id_expiration_ms = DAY / 2;
+
+    for (int day = 0; day < 4; day++) {
+        pass(e, DAY + 1);
+        logdir_tick(e->d, e->now, INT64_MAX);
+        put(e, "a=3");
+        roll(e);
+        assert_int_equal(clean(e), 0);
+    }
+    assert_null(strstr(content(e), "marker *"));
+    assert_true(exists(e, "00000000000000000002.snapshot"));
+
+    /* A recovery goes by the last snapshot that it finds. */
+    log_lock(e->l);
+    for (struct segment *s = e->l->open->segments + 2; s <= log_active(e->l); s++)
+        producers_delete_snapshot(&e->l->open->producers, sim_disk_fs(e->disk), "/d/t-0", s->base);
+    int err = recover_producers(e->l, log_end_offset(e->l), e->now, false);
+    log_unlock(e->l);
+    assert_int_equal(err, 0);
+    assert_int_equal(log_last_stable_offset(e->l), log_end_offset(e->l));
+
+    log_lock(e->l);
+    logdir_set_clean_point(e->l, 0); /* as a repair does */
+    err = damage_make_incomplete(e->l, 2);
+    log_unlock(e->l);
+    assert_int_equal(err, 0);
+    assert_int_equal(log_complete(e->l, e->now), 0);
+    assert_int_equal(log_last_stable_offset(e->l), log_end_offset(e->l));
+}
+
 static void an_idle_log_stays_open_until_its_markers_are_committed(void **state) {
     struct env *e = *state;
     struct batch_options o = BATCH_OPTIONS_NONE;
@@ -1046,6 +1087,7 @@ int main(void) {
         T(aborted_records_go_at_once),
         T(commit_markers_go_after_their_data),
         T(a_producers_last_marker_is_kept),
+        T(a_recovery_does_not_reopen_a_cleaned_transaction),
         T(an_idle_log_stays_open_until_its_markers_are_committed),
         T(an_open_transaction_bounds_it),
         T(lags_and_ratio),
