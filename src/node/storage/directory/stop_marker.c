@@ -2,7 +2,8 @@
  *
  * The marker is a line of JSON (CleanShutdownFileHandler.Content), in which Kafka ignores our two members.
  * One names the generation of the manifest that the stop has written. Before the first change of a run, we
- * rename the marker to .ottla-started. Other programs delete it, so it shows who has started after our stop:
+ * rename the marker to .ottla-started, and copy that. Other programs delete the marker, so either file shows
+ * who has started after our stop:
  *
  *   the marker          | and                                       | the stop  | the manifest
  *   --------------------+-------------------------------------------+-----------+--------------
@@ -27,6 +28,7 @@
 
 #define CLEAN_MARKER ".kafka_cleanshutdown"
 #define STARTED_MARKER ".ottla-started"
+#define STARTED_COPY ".ottla-started-copy"
 
 enum { MARKER_LIMIT = 4096 };
 
@@ -55,10 +57,21 @@ int stop_marker_write(struct logdir *d) {
     return err;
 }
 
+/* If the only sign of this start were damaged, the next start would drop all checksums as outdated. */
+static int write_started_copy(struct logdir *d) {
+    char path[LOG_PATH], text[sizeof "{\"ottlaManifest\":9223372036854775807}"];
+    int n = snprintf(text, sizeof text, "{\"ottlaManifest\":%lld}", (long long)d->manifest.generation);
+    int err = fs_write_atomic(d->fs, marker_path(d, STARTED_COPY, path), text, (size_t)n);
+    return err == OE_NOSPC ? 0 : err;
+}
+
 int stop_marker_remove(struct logdir *d) {
     char marker[LOG_PATH], started[LOG_PATH];
     int err = fs_rename(d->fs, marker_path(d, CLEAN_MARKER, marker), marker_path(d, STARTED_MARKER, started));
-    return err == OE_NOSPC ? fs_unlink(d->fs, marker) : err;
+    if (err == OE_NOSPC) return fs_unlink(d->fs, marker);
+
+    bool manifest_counts = d->manifest.stopped && d->manifest.lineage == d->lineage;
+    return err || !manifest_counts ? err : write_started_copy(d);
 }
 
 static int64_t read_number(const char *text, const char *key, int64_t otherwise) {
@@ -90,10 +103,15 @@ static bool has_foreign_checkpoints(struct logdir *d, const struct manifest_head
            checkpoint_crc(d->fs, d->path, RECOVERY_POINTS) != manifest->recovery_points_crc;
 }
 
+static bool has_started_since(struct logdir *d, const struct manifest_header *manifest) {
+    return read_marker(d, STARTED_MARKER).generation == manifest->generation ||
+           read_marker(d, STARTED_COPY).generation == manifest->generation;
+}
+
 static bool manifest_counts_after_crash(struct logdir *d, const struct manifest_header *manifest,
                                         const struct write_marks_past *past) {
     if (past->holds) return past->lineage == manifest->lineage;
-    if (manifest->stopped && read_marker(d, STARTED_MARKER).generation != manifest->generation) return false;
+    if (manifest->stopped && !has_started_since(d, manifest)) return false;
     return !has_foreign_checkpoints(d, manifest);
 }
 

@@ -346,6 +346,24 @@ static void deleted_records_stay_deleted(void **state) {
     }
 }
 
+/* The manifest is still that of the clean stop, and only the checksums have the new start. */
+static void one_damaged_file_does_not_hide_who_has_started(void **state) {
+    static const char *const signs[] = {"/d/.ottla-started", "/d/.ottla-started-copy"};
+    for (int i = 0; i < 2; i++) {
+        struct copy *c = checkpointed(false);
+        copy_stop(c, STOP_CLEAN);
+        c->config.flush_messages = 1;
+        copy_start(c);
+        assert_int_equal(log_delete_records(c->l, 7), 0);
+        cut_power(c);
+
+        sim_disk_remove(c->disk, signs[i]);
+        copy_start(c);
+        assert_string_equal(copy_read(c), "7-21");
+        copy_destroy(c);
+    }
+}
+
 /* ---- directories of the versions before the manifest (earlier_files.c) ---- */
 
 /* Returns the time of the recovery points, by which the files of those versions name them. */
@@ -576,6 +594,7 @@ int main(void) {
         cmocka_unit_test(the_folder_of_a_deleted_topic_is_not_missed),
         cmocka_unit_test(a_damaged_topic_id_puts_nothing_aside),
         cmocka_unit_test(deleted_records_stay_deleted),
+        cmocka_unit_test(one_damaged_file_does_not_hide_who_has_started),
         cmocka_unit_test(an_earlier_list_of_segments_shows_a_removal),
         cmocka_unit_test(an_earlier_sum_shows_a_damaged_log_start),
         cmocka_unit_test(an_earlier_checkpoint_of_a_deleted_topic_deletes_nothing),
