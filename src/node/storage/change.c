@@ -271,7 +271,7 @@ int log_retain_and_report(struct log *l, int64_t now_ms, int64_t *last_expired) 
         total += n;
         log_let_others(l);
     }
-    if (!was_open && l->last_used == used) log_close_idle(l, now_ms);
+    if (!was_open && l->last_used == used) log_close_if_harmless(l, now_ms);
     log_unlock(l);
     return n < 0 ? n : total;
 }

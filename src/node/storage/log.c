@@ -273,6 +273,12 @@ int log_open(struct log *l, int64_t now_ms) {
     return 0;
 }
 
+void log_close_if_harmless(struct log *l, int64_t now_ms) {
+    /* A closed log forgets which markers are not committed, so its last stable offset would jump. */
+    bool has_uncommitted_markers = l->open && l->open->producers.done.n;
+    if (!has_uncommitted_markers && !log_is_incomplete(l)) log_close_idle(l, now_ms);
+}
+
 /* The newest epochs may stay in their note: logdir_close sees to it. */
 int log_close_idle(struct log *l, int64_t now_ms) {
     struct log_open *o = l->open;

@@ -75,6 +75,9 @@ const struct log_config *log_config(const struct log *l);
 int log_open(struct log *l, int64_t now_ms);
 /* Closes files and drops memory if nothing is queued; snapshot and index are written. [locked] */
 int log_close_idle(struct log *l, int64_t now_ms);
+/* The same, only to save memory. It stays open if opening it again would cost a recovery, or change what
+ * readers see. [locked] */
+void log_close_if_harmless(struct log *l, int64_t now_ms);
 bool log_is_open(const struct log *l);
 /* Is its end offset known? That can be so although the log has never been opened. The first call reads its
  * topic id. [locked] */

@@ -51,7 +51,7 @@ static void consider_log(struct picking *p, struct log *l) {
         p->best.first_uncleanable = r.first_uncleanable;
         p->best.ratio = r.ratio;
     }
-    if (!was_open && !better) log_close_idle(l, p->now_ms);
+    if (!was_open && !better) log_close_if_harmless(l, p->now_ms);
     if (!was_open) l->last_used = used;
 }
 

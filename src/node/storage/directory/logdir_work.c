@@ -97,10 +97,7 @@ static void close_idle(struct logdir *d, int64_t now_ms, int64_t idle_before) {
     for (size_t i = 0; i < p.count; i++) {
         struct log *l = p.logs[i];
         log_lock(l);
-
-        /* A closed log forgets which markers are not committed, so its last stable offset would jump. */
-        bool is_idle = !l->deleted && l->open && l->last_used < idle_before && !l->open->producers.done.n;
-        if (is_idle) log_close_idle(l, now_ms);
+        if (!l->deleted && l->last_used < idle_before) log_close_if_harmless(l, now_ms);
         log_unlock(l);
     }
     logdir_unpin_all(&p);
@@ -142,7 +139,7 @@ static struct log *next_unverified(struct logdir *d) {
 static bool verify(struct log *l, int64_t now_ms) {
     log_lock(l);
     int64_t used = l->last_used;
-    if (!l->deleted && l->unverified && !log_open(l, now_ms)) log_close_idle(l, now_ms);
+    if (!l->deleted && l->unverified && !log_open(l, now_ms)) log_close_if_harmless(l, now_ms);
     l->last_used = used;
     bool done = !l->unverified;
     log_unlock(l);

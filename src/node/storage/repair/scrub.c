@@ -177,7 +177,7 @@ static int visit_begin(struct visit *v, struct log *l, int64_t now_ms) {
 
 static void visit_end(const struct visit *v, int64_t now_ms) {
     struct log *l = v->log;
-    if (!v->was_open && !l->deleted) log_close_idle(l, now_ms);
+    if (!v->was_open && !l->deleted) log_close_if_harmless(l, now_ms);
     l->last_used = v->last_used;
     log_unlock(l);
 }

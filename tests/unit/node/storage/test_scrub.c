@@ -60,6 +60,25 @@ static void damaged_batches_are_noted(void **state) {
     copy_destroy(whole);
 }
 
+/* Each opening of an incomplete log is a recovery, which reads it and reports its damage again. */
+static void an_incomplete_log_is_not_recovered_at_each_step(void **state) {
+    struct copy *c = filled();
+    copy_stop(c, STOP_POWER_CUT);
+    copy_forget_manifest(c);
+    sim_disk_flip(c->disk, copy_path(60, ".log"), 5 * BATCH_BYTES + 100, 1);
+    copy_start(c);
+    assert_true(log_is_incomplete(c->l));
+    log_lock(c->l);
+    int err = log_close_idle(c->l, COPY_NOW);
+    log_unlock(c->l);
+    assert_int_equal(err, 0);
+
+    int64_t before = logdir_damage_found(c->d);
+    scrub_all(c);
+    assert_int_equal(logdir_damage_found(c->d), before + 1);
+    copy_destroy(c);
+}
+
 static void a_damaged_index_is_rebuilt(void **state) {
     static const char *const suffixes[] = {".index", ".timeindex"};
     for (int i = 0; i < 2; i++) {
@@ -131,6 +150,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_whole_log_is_read_and_left_alone),
         cmocka_unit_test(damaged_batches_are_noted),
+        cmocka_unit_test(an_incomplete_log_is_not_recovered_at_each_step),
         cmocka_unit_test(a_damaged_index_is_rebuilt),
         cmocka_unit_test(a_damaged_producer_snapshot_is_deleted),
         cmocka_unit_test(a_pass_goes_on_after_a_restart),
