@@ -202,6 +202,8 @@ SCRIPTED = {
         "src/sim/damage.c", "FINDINGS_MOST + m->harmed_segments", "FINDINGS_MOST", "D3"),
     "an epoch without a batch takes any tag": (
         "src/node/replica/role.c", "if (has_no_batch || tags_contradict(", "if (tags_contradict(", "P"),
+    "tiering insists on its own clock": (
+        "src/node/server/tiering/metadata.c", "if (error == KERR_INVALID_TIMESTAMP) timestamp = NO_TIMESTAMP;", "", "T5"),
     "the judge gives a long backlog no more time": (
         "src/sim/run.c", "if (progress_of(c) > progress) {", "if (progress < 0) {", "does not come to its end"),
 }

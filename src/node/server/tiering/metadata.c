@@ -487,12 +487,30 @@ static int16_t append(struct tiering *t, int32_t shard, int32_t own_epoch, uint8
     return error;
 }
 
+/* 0 or a Kafka error code. */
+static int16_t append_value(struct tiering *t, int32_t shard, int32_t own_epoch, const struct writer *value,
+                            int64_t timestamp) {
+    struct batch_builder builder;
+    uint8_t *batch;
+    size_t len;
+    batch_builder_init(&builder, &BATCH_OPTIONS_NONE, BATCH_MAX);
+
+    int err = batch_builder_add(&builder, timestamp, NULL, 0, value->buf, writer_len(value));
+    if (!err) err = batch_builder_finish(&builder, NULL, &batch, &len);
+    int16_t error = err ? KERR_MESSAGE_TOO_LARGE : append(t, shard, own_epoch, batch, len);
+    batch_builder_free(&builder);
+    return error;
+}
+
 /* A record may arrive twice, which changes nothing. */
-static int commit(struct tiering *t, int32_t shard, int32_t own_epoch, uint8_t *batch, size_t len,
-                  struct strbuf *problem) {
-    int16_t error = append(t, shard, own_epoch, batch, len);
-    for (int i = 1; error && i < WRITE_ATTEMPTS && tiering_pause(t, FIRST_PAUSE_MS << (i - 1)); i++)
-        error = append(t, shard, own_epoch, batch, len);
+static int commit(struct tiering *t, int32_t shard, int32_t own_epoch, const struct writer *value,
+                  int64_t timestamp, struct strbuf *problem) {
+    int16_t error = append_value(t, shard, own_epoch, value, timestamp);
+    for (int i = 1; error && i < WRITE_ATTEMPTS && tiering_pause(t, FIRST_PAUSE_MS << (i - 1)); i++) {
+        /* The clock of the shard's leader is far from ours. Readers take the time from the value anyway. */
+        if (error == KERR_INVALID_TIMESTAMP) timestamp = NO_TIMESTAMP;
+        error = append_value(t, shard, own_epoch, value, timestamp);
+    }
 
     if (!error) return read_shard(t, shard, clock_mono_ns(), problem);
     strbuf_addf(problem, REMOTE_METADATA_TOPIC "-%d cannot be written: %s", shard, kerr_name(error));
@@ -506,15 +524,8 @@ int metadata_write(struct tiering *t, const struct remote_segment *record, struc
 int metadata_write_as_leader(struct tiering *t, const struct remote_segment *record, int32_t epoch,
                              struct strbuf *problem) {
     struct writer value;
-    struct batch_builder builder;
-    uint8_t *batch;
-    size_t len;
     writer_init(&value, BATCH_MAX);
-    batch_builder_init(&builder, &BATCH_OPTIONS_NONE, BATCH_MAX);
-
     int err = remote_record_encode(record, &value);
-    if (!err) err = batch_builder_add(&builder, record->event_ms, NULL, 0, value.buf, writer_len(&value));
-    if (!err) err = batch_builder_finish(&builder, NULL, &batch, &len);
     if (err) {
         strbuf_addf(problem, "a segment's metadata cannot be encoded: %s", oerr_text(err));
         goto out;
@@ -523,11 +534,10 @@ int metadata_write_as_leader(struct tiering *t, const struct remote_segment *rec
     err = enter_topic(t, problem);
     if (!err)
         err = commit(t, remote_metadata_partition(&record->topic_id, record->partition, t->shards_n), epoch,
-                     batch, len, problem);
+                     &value, record->event_ms, problem);
     rwlock_unlock(&t->topic_lock);
 
 out:
-    batch_builder_free(&builder);
     writer_free(&value);
     return err;
 }
