@@ -53,8 +53,7 @@ static int column_of(const struct finder *finder, struct duck_expression *node) 
     uint32_t type = finder->relation->columns[declared - 1].type.oid;
     enum sql_storage storage = sql_type_by_oid(type)->storage;
     bool is_exact = storage != SQL_STORE_ARRAY && storage != SQL_STORE_FLOAT4 &&
-                    storage != SQL_STORE_FLOAT8 && storage != SQL_STORE_INTERVAL &&
-                    !sql_type_needs_sort_key(type);
+                    storage != SQL_STORE_FLOAT8 && !sql_type_needs_sort_key(type);
     return is_exact ? (int)declared - 1 : -1;
 }
 

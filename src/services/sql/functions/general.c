@@ -6,7 +6,7 @@
 
 /* ---- order ---- */
 
-static int compare_integers(sql_int128 a, sql_int128 b) { return (a > b) - (a < b); }
+static int compare_integers(int64_t a, int64_t b) { return (a > b) - (a < b); }
 
 static int compare_reals(double a, double b) {
     if (isnan(a) || isnan(b)) return !!isnan(a) - !!isnan(b);
@@ -42,9 +42,6 @@ int sql_compare_values(struct sql_call *call, uint32_t type, const struct sql_va
     case SQL_STORE_FLOAT8: *order = compare_reals(a->real, b->real); break;
     case SQL_STORE_TEXT:
     case SQL_STORE_BYTES: *order = kstr_compare(a->text, b->text); break;
-    case SQL_STORE_INTERVAL:
-        *order = compare_integers(sql_interval_length_us(a->interval), sql_interval_length_us(b->interval));
-        break;
     case SQL_STORE_UUID: *order = memcmp(a->uuid, b->uuid, sizeof a->uuid); break;
     case SQL_STORE_ARRAY:
         return sql_fail(call->error, "0A000", "%s is not supported for arrays", call->function->name);

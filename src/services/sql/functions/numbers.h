@@ -24,11 +24,6 @@ static inline int sql_fail_overflow(struct sql_call *call) {
     return sql_fail(call->error, "22003", "value out of range: overflow");
 }
 
-/* What intervals are compared by: a month equals 30 days, and a day 24 hours. */
-static inline sql_int128 sql_interval_length_us(struct sql_interval interval) {
-    return ((sql_int128)interval.months * SQL_MONTH_DAYS + interval.days) * SQL_DAY_US + interval.us;
-}
-
 /* Sets a result of the call's type, int2, int4 or int8, or fails if it does not fit. */
 int sql_give_integer(struct sql_call *call, sql_int128 integer, struct sql_value *result);
 

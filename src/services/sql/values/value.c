@@ -6,6 +6,7 @@
 #include "services/sql/values/forms.h"
 #include "services/sql/values/numeric.h"
 #include "services/sql/values/scalar.h"
+#include "services/sql/values/time/calendar.h"
 
 /* ---- reading ---- */
 
@@ -206,7 +207,17 @@ void sql_value_write(uint32_t type, enum sql_format format, const struct sql_val
 bool sql_type_needs_sort_key(uint32_t type) {
     const struct sql_type_info *info = sql_type_by_oid(type);
     if (info && info->element) type = info->element;
-    return type == SQL_NUMERIC || type == SQL_JSONB || type == SQL_BPCHAR;
+    return type == SQL_NUMERIC || type == SQL_JSONB || type == SQL_BPCHAR || type == SQL_INTERVAL;
+}
+
+/* Its length, in which a month has 30 days and a day 24 hours. The engine often compares field by field. */
+static void add_interval_key(struct sql_interval interval, struct strbuf *out) {
+    sql_int128 days = (sql_int128)interval.months * SQL_MONTH_DAYS + interval.days;
+    sql_int128 length = days * SQL_DAY_US + interval.us;
+    uint8_t key[16];
+    put_u64(key, (uint64_t)(length >> 64) ^ (UINT64_C(1) << 63));
+    put_u64(key + 8, (uint64_t)length);
+    strbuf_add(out, key, sizeof key);
 }
 
 int sql_value_sort_key(uint32_t type, const struct sql_value *value, struct arena *arena, struct strbuf *out,
@@ -217,6 +228,7 @@ int sql_value_sort_key(uint32_t type, const struct sql_value *value, struct aren
     switch (type) {
     case SQL_NUMERIC: sql_numeric_sort_key(value->text, out); break;
     case SQL_JSONB: err = sql_jsonb_sort_key(value, arena, out, error); break;
+    case SQL_INTERVAL: add_interval_key(value->interval, out); break;
     case SQL_BPCHAR: {
         struct kstr text = sql_bpchar_trim(value->text);
         if (text.len > 0) strbuf_add(out, text.s, (size_t)text.len);

@@ -173,12 +173,6 @@ static int make_real_key(struct sql_call *call, double real, struct kstr *key) {
     return key->s ? 0 : sql_fail_memory(call->error);
 }
 
-static int make_interval_key(struct sql_call *call, struct sql_interval interval, struct kstr *key) {
-    sql_int128 us = sql_interval_length_us(interval);
-    *key = (struct kstr){arena_memdup(call->arena, &us, sizeof us), sizeof us};
-    return key->s ? 0 : sql_fail_memory(call->error);
-}
-
 /* Null for a null item. The key may borrow from the item. */
 static int make_key(struct sql_call *call, const struct sql_type_info *type, const struct sql_value *item,
                     struct kstr *key) {
@@ -201,7 +195,6 @@ static int make_key(struct sql_call *call, const struct sql_type_info *type, con
     case SQL_STORE_BYTES: *key = item->text; return 0;
     case SQL_STORE_BOOL: *key = item->boolean ? KSTR("t") : KSTR("f"); return 0;
     case SQL_STORE_UUID: *key = (struct kstr){(const char *)item->uuid, sizeof item->uuid}; return 0;
-    case SQL_STORE_INTERVAL: return make_interval_key(call, item->interval, key);
     case SQL_STORE_ARRAY:
         return sql_fail(call->error, "0A000", "searching arrays of %s is not supported",
                         sql_type_label(type->oid));
