@@ -2,16 +2,21 @@
 
 import contextlib
 import pathlib
+import struct
 import subprocess
 import tempfile
 import time
 
+from lib import bound
 from lib.broker import Broker, ottla_binary
-from lib.case import case, check, equal, main, run, wait_for
+from lib.case import case, check, equal, frozen, main, run, wait_for
+from lib.proxy import Proxy
 from lib.wire import Connection, errors_in
 from sweeps.dice import Dice
 from sweeps.readers.sweep import run_case
 from sweeps.runner import Trial
+
+ITS_FETCH, OUR_FETCH = (1, 11), (1, 13)  # the key and version by which librdkafka fetches, and by which ottla asks for histories
 
 
 def play(readers, choices):
@@ -71,6 +76,74 @@ class Group:
 def group(**settings):
     with Broker("ottla", extra={"group.initial.rebalance.delay.ms": 0, **settings}) as broker:
         yield Group(broker.start())
+
+
+class Reset:
+    """Makes librdkafka reset its offset in an intact log: one of its fetches at `offset` asks beyond the end."""
+
+    def __init__(self, offset, after_check):
+        self.offset, self.waits, self.is_done, self.has_landed = struct.pack(">q", offset), after_check, False, False
+
+    def __call__(self, request):
+        key, version = struct.unpack_from(">hh", request, 4)
+        self.waits &= (key, version) != OUR_FETCH
+        if (key, version) != ITS_FETCH:
+            return request
+        self.has_landed = self.is_done
+        if self.waits or self.is_done or request[-26:-18] != self.offset:
+            return request
+        self.is_done = True
+        return request[:-26] + struct.pack(">q", 1000) + request[-18:]
+
+
+@contextlib.contextmanager
+def consuming(start):
+    """Yields the broker, its proxy, the process of `ottla consume`, and functions to write values and to read what it has printed."""
+    with Broker("ottla") as broker, tempfile.NamedTemporaryFile() as output:
+        proxy = Proxy(broker)
+        Group(broker.start())
+        process = bound.popen([ottla_binary(), "consume", "t", "--from", start, "-b", proxy.address], stdout=output)
+
+        def write(values):
+            run([ottla_binary(), "produce", "t", "-b", broker.bootstrap], stdin="\n".join(values).encode())
+
+        try:
+            yield broker, proxy, process, write, lambda: pathlib.Path(output.name).read_text(encoding="utf-8").replace("\n", "")
+        finally:
+            process.kill()
+            process.wait()
+
+
+@case(needs=())
+def consume_repeats_nothing_after_a_reset_to_the_start():
+    with consuming("start") as (_, proxy, _, write, printed):
+        wait_for(lambda: "9" in printed(), "the first records")
+        proxy.rewrite = reset = Reset(10, after_check=False)
+        wait_for(lambda: reset.has_landed, "the reset")
+
+        write("a")
+        wait_for(lambda: "a" in printed(), "the last record")
+        equal(printed(), "0123456789a", "what was printed")
+
+
+@case(needs=())
+def consume_skips_nothing_if_a_reset_to_the_end_overtakes_its_seek():
+    with consuming("end") as (broker, proxy, process, write, printed):
+        written = []
+        wait_for(lambda: write("x") or written.append("x") or printed(), "it to begin")
+        write("y")
+        wait_for(lambda: "y" in printed(), "the last record of this epoch")
+
+        with frozen(process):  # a new leader epoch makes it seek
+            broker.stop()
+            broker.start()
+            write("ab")
+            proxy.rewrite = reset = Reset(10 + len(written) + 1, after_check=True)
+        wait_for(lambda: reset.has_landed, "the reset")
+
+        write("c")
+        wait_for(lambda: "c" in printed(), "the last record")
+        equal(printed().lstrip("x"), "yabc", "what was printed")
 
 
 @case(needs=())

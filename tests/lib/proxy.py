@@ -23,6 +23,7 @@ class Proxy:
         self.is_down = False
         self.rate = None  # bytes of a request per second
         self.inspect = lambda request: None  # sees each request before it goes on, and may hold it up
+        self.rewrite = lambda request: request  # what the broker gets instead
         self.inits = []  # the InitProducerId requests
 
         behind = free_port()
@@ -53,7 +54,7 @@ class Proxy:
 
                 loses = self.loses if key == self.api else None
                 if loses != "request":
-                    broker.sendall(request)
+                    broker.sendall(self.rewrite(request))
                     answer = frame(broker)
                 if loses:
                     self.loses, self.is_down = None, True

@@ -25,11 +25,13 @@ struct place {
     int64_t next;               /* behind what was taken; negative: not known, or librdkafka's logical one */
     int64_t written;            /* what a group commits; -1: nothing */
     int64_t trusted_end;        /* invariant 1 */
+    int64_t gap_offset;         /* `next`, if it was sought again because a later record came; or -1 */
     struct log_history history; /* in history_bytes */
     uint8_t *history_bytes;
     struct uuid topic_id;         /* the topic that this history belongs to; zero: not known */
     struct reader_position start; /* counts until there is a history */
     bool is_started, has_record, has_ended, must_seek;
+    bool has_sought;  /* and nothing was taken since: librdkafka's own reset may overtake the seek */
     bool is_answered; /* in the last check */
     bool is_excused;  /* that check was for a record, so its leader is up but cannot be asked */
 };
@@ -273,6 +275,7 @@ static int seek_places(struct consume_positions *ps) {
 
         rdk()->topic_partition_list_add(list, place->topic, place->leader.partition)->offset = place->next;
         place->must_seek = place->has_ended = false;
+        place->has_sought = true;
     }
 
     rd_kafka_error_t *error = list->cnt ? rdk()->seek_partitions(ps->rk, list, -1) : NULL;
@@ -291,12 +294,18 @@ static bool is_outside(const struct place *place, const rd_kafka_message_t *m) {
     return m->offset + !m->err > place->trusted_end; /* the offset of an end is behind the last record */
 }
 
+/* A gap in the log looks the same, so only a second seek can tell. */
+static bool may_have_jumped(const struct place *place, const rd_kafka_message_t *m) {
+    return place->has_sought && m->offset > place->next && place->next != place->gap_offset;
+}
+
 bool consume_positions_doubt(struct consume_positions *ps, const rd_kafka_message_t *m) {
     const struct place *place = ps->can_ask ? place_of(ps, m) : NULL;
     if (!place) return false;
 
     bool leader_may_be_back = !place->is_answered && !place->is_excused;
-    return leader_may_be_back || place->must_seek || m->offset < place->next || is_outside(place, m);
+    bool is_out_of_turn = m->offset < place->next || may_have_jumped(place, m);
+    return leader_may_be_back || place->must_seek || is_out_of_turn || is_outside(place, m);
 }
 
 int consume_positions_check(struct consume_positions *ps, const rd_kafka_message_t *m, bool *is_outdated) {
@@ -316,6 +325,12 @@ int consume_positions_check(struct consume_positions *ps, const rd_kafka_message
     bool is_proven = place && place->is_answered && place->history.bytes.len;
     if (is_proven && m->offset < place->next) place->must_seek = true;
 
+    /* Or it has gone to the end. */
+    if (place && !place->must_seek && may_have_jumped(place, m)) {
+        place->gap_offset = place->next;
+        place->must_seek = true;
+    }
+
     if (place && place->must_seek) {
         *is_outdated = true;
         if (place->next < 0) place->next = m->offset < place->trusted_end ? m->offset : place->trusted_end;
@@ -332,6 +347,8 @@ void consume_positions_take(struct consume_positions *ps, const rd_kafka_message
     } else {
         place->next = m->offset + 1;
         place->has_record = true;
+        place->has_sought = false;
+        place->gap_offset = -1;
     }
 }
 
@@ -355,8 +372,11 @@ bool consume_positions_are_stale(const struct consume_positions *ps, int64_t now
 int consume_positions_add(struct consume_positions *ps, rd_kafka_topic_partition_list_t *list) {
     int first = ps->places.n;
     for (rd_kafka_topic_partition_t *p = list->elems; p < list->elems + list->cnt; p++) {
-        struct place place = {
-            .topic = xstrdup(p->topic), .leader.partition = p->partition, .next = p->offset, .written = -1};
+        struct place place = {.topic = xstrdup(p->topic),
+                              .leader.partition = p->partition,
+                              .next = p->offset,
+                              .written = -1,
+                              .gap_offset = -1};
         if (p->offset >= 0)
             place.start = reader_position_of_commit(p->offset, -1,
                                                     (struct kstr){p->metadata, (int32_t)p->metadata_size});

@@ -54,6 +54,11 @@ class Process:
     def last_lines(self):
         return "\n".join(self.log.read_text(encoding="utf-8", errors="replace").splitlines()[-6:])
 
+    def last_words(self):
+        """How it has ended, which it has, and what it wrote before."""
+        status = self.status()
+        return f"{signal.Signals(-status).name if status < 0 else f'exit status {status}'}: {self.last_lines()}"
+
     def freeze(self):
         if self.process and self.status() is None:
             freeze(self.process)

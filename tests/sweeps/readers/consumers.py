@@ -168,9 +168,7 @@ class Consume(Reader):
         return names_in(self.command.output.read_bytes())
 
     def failure(self):
-        if (status := self.command.status()) is None:
-            return None
-        return self.command.last_lines() if status else "it has ended with the status 0"
+        return None if self.command.status() is None else self.command.last_words()
 
     def pause(self):
         self.command.freeze()

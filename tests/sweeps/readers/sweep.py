@@ -172,4 +172,4 @@ def run_case(postgres_port, trial):
 
         for process in world.processes:
             if (process.status() or 0) < 0:
-                trial.find("a process crashes", process.name, process.last_lines())
+                trial.find("a process crashes", process.name, process.last_words())
