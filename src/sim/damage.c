@@ -103,12 +103,14 @@ static bool choose_batch(struct choice *c) {
     return c->seen > 0;
 }
 
+static bool may_be_there(const struct damage_spot *s) { return !s->repaired || s->is_stray; }
+
 /* The metadata log is cut at its damage, so two such voters could leave too few that may lead. */
 static bool collides(const struct damage *d, const struct damage_spot *s) {
     for (const struct damage_spot *o = d->spots; o < d->spots + d->spots_n; o++) {
         if (o->topic != s->topic || o->partition != s->partition) continue;
-        if (s->topic == WATCH_TOPICS ? o->at != s->at : !o->repaired && o->from < s->to && s->from < o->to)
-            return true;
+        bool overlaps = may_be_there(o) && o->from < s->to && s->from < o->to;
+        if (s->topic == WATCH_TOPICS ? o->at != s->at : overlaps) return true;
     }
     return false;
 }
@@ -201,7 +203,7 @@ bool damage_found(struct cluster *c, const struct member *m, int32_t partition) 
 bool damage_remains(const struct member *m, int topic, int32_t partition) {
     const struct damage *d = &m->cluster->damage;
     for (const struct damage_spot *s = d->spots; s < d->spots + d->spots_n; s++)
-        if (s->at == m && !s->repaired &&
+        if (s->at == m && (topic < 0 ? !s->repaired : may_be_there(s)) &&
             (topic < 0 || s->topic < 0 || (s->topic == topic && s->partition == partition)))
             return true;
     return false;
@@ -248,6 +250,17 @@ static void check_findings(struct member *m, struct scrubber *scrubber) {
     }
 }
 
+static bool has_log(struct scrubber *scrubber, const struct damage_spot *s) {
+    if (s->topic < 0 || s->topic == WATCH_TOPICS) return true;
+
+    char name[PATH];
+    struct scrub_status status;
+    snprintf(name, sizeof name, "%s-%d", watch_topics[s->topic], s->partition);
+    for (int i = 0; i < scrubber_directories(scrubber); i++)
+        if (logdir_find(scrubber_status(scrubber, i, &status), name)) return true;
+    return false;
+}
+
 void damage_watch_scrub(struct member *m, int *spots) {
     struct damage *d = &m->cluster->damage;
     struct scrubber *scrubber = m->node->partitions->scrubber;
@@ -255,11 +268,17 @@ void damage_watch_scrub(struct member *m, int *spots) {
     if (m->scrubs && !*spots && (!m->node->is_broker || m->node->partitions->open)) {
         m->scrubs = false;
         *spots = d->spots_n;
+        for (struct damage_spot *s = d->spots; s < d->spots + *spots; s++)
+            if (s->at == m) s->is_in_pass = has_log(scrubber, s);
         scrubber_run_now(scrubber);
     }
 
     /* While a failed write is still in the page cache, this disk does not show it. */
     if (!*spots || m->fault || !is_scrubbed_and_whole(scrubber)) return;
-    for (int i = 0; i < *spots; i++) d->spots[i].repaired |= d->spots[i].at == m;
+    for (struct damage_spot *s = d->spots; s < d->spots + *spots; s++) {
+        if (s->at != m || !may_be_there(s)) continue;
+        s->repaired = true;
+        s->is_stray = !s->is_in_pass || !has_log(scrubber, s);
+    }
     *spots = 0;
 }

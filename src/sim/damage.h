@@ -29,6 +29,8 @@ struct damage_spot {
     bool running;     /* the damage was done under a running process */
     bool looks_torn;  /* zeros, or the last batch: after a power cut, it is taken for an unfinished write */
     bool repaired;    /* a pass of the scrubber has ended since, and left nothing to repair */
+    bool is_in_pass;  /* the node had the log when the latest pass began */
+    bool is_stray;    /* that pass has not seen the log. The node may take its folder back, with the damage */
 };
 
 struct damage {
