@@ -168,13 +168,28 @@ static void describe(struct director *d) {
     arena_free(&a);
 }
 
+/* The mirror is empty, because it has followed a deletion that an election at the source has undone. It has
+ * nothing to compare, and docs/reference/copies/links.md lets it stop if it cannot rule out a loss. */
+static bool has_outrun_deletion(const struct linked *l) {
+    const struct image *image = cluster_image(l->standby);
+    const struct topic *topic =
+        image_topic_by_name(image, CLUSTER_TRANSACTIONS, strlen(CLUSTER_TRANSACTIONS));
+    if (!topic || linked_count_mirrors(l->standby, MIRROR_STOPPED) > 1) return false;
+
+    struct mirror_config mirror = image_mirror(image, topic);
+    if (mirror.state != MIRROR_STOPPED || mirror.reason != MIRROR_SOURCE_TRUNCATED) return false;
+
+    const struct watch_partition *p = &l->standby->watch.partitions[WATCH_TRANSACTIONS][mirror.partition];
+    return mirror.offset < p->deletable && p->end <= p->deletable;
+}
+
 /* A batch that differs would be the reason, so that is looked for first. */
 static void check_stops(struct director *d) {
     if (!has_stopped(d->l) || d->may_stop) return;
 
     clock_sleep_ms(WORK_LEAST_MS); /* until the watch has seen the last batches */
     if (!d->l->standby->watch.suspended) linked_compare(d->l, NULL);
-    client_history_broken(d->h, "L4: a mirror has stopped without a reason");
+    if (!has_outrun_deletion(d->l)) client_history_broken(d->h, "L4: a mirror has stopped without a reason");
 }
 
 /* Its watch was suspended, because it may be cut back. Replicas that are not in sync may not be cut yet. */
