@@ -91,8 +91,8 @@ def write(node, pairs, acks=-1, **header):
     return answer["responses"][0]["partitionResponses"][0]["baseOffset"]
 
 
-def abort(node, producer):
-    marker = {"producerId": producer, "transactionResult": False, "topics": [{"name": "t", "partitionIndexes": [0]}]}
+def end_transaction(node, producer, commits=False):
+    marker = {"producerId": producer, "transactionResult": commits, "topics": [{"name": "t", "partitionIndexes": [0]}]}
     equal(wire.errors_in(node.ask("WriteTxnMarkers", 1, markers=[marker])), {0}, "the marker")
 
 
@@ -143,7 +143,7 @@ def away_during_a_purge(nodes, retention_ms=0, restarts_leader=False):
 
     configure(nodes[1], "delete.retention.ms", 0)
     write(nodes[1], [(b"deleted", None)])
-    abort(nodes[1], 7)
+    end_transaction(nodes[1], 7)
     write(nodes[1], [(b"filler", b"x")], producerId=7, producerEpoch=0, baseSequence=1)  # a producer's last batch would stay
     clean_until(nodes[1], lambda: keys(nodes[1]) == {b"kept", b"filler"}, "the tombstone and the marker to go")
     configure(nodes[1], "delete.retention.ms", retention_ms)
@@ -246,21 +246,25 @@ def a_loss_passes_for_no_gap_without_the_checksums():
 
 @case(needs=(), seconds=120)
 def equal_keys_do_not_vouch_for_transactions():
-    """Without its marker, the aborted record would share the outcome of its producer's next transaction."""
-    with cluster(log_cleaner_enable="false") as nodes:
+    """Broker 3 never cleans. Without the marker, its aborted record would share the outcome of the producer's next transaction."""
+    with cluster(log_cleaner_enable=("true", "true", "false", "true")) as nodes:
         create(nodes, [3, 1, 2], COMPACTED)
         write(nodes[3], [(b"k", b"aborted")], attributes=TRANSACTIONAL, producerId=7, producerEpoch=0, baseSequence=0)
-        abort(nodes[3], 7)
-        wait_for(lambda: write(nodes[3], [(b"k", b"1")]) and len(glob.glob(f"{nodes[3].data}/t-0/*.log")) > 2, "two closed segments")
-        written = read(nodes[3])
+        time.sleep(0.01)  # longer than segment.ms
+        end_transaction(nodes[3], 7)
+        time.sleep(0.01)
+        write(nodes[3], [(b"k", b"committed")], attributes=TRANSACTIONAL, producerId=7, producerEpoch=0, baseSequence=1)
+        end_transaction(nodes[3], 7, commits=True)
         stop(nodes[3])
-        empty_checksums(nodes[3])
+        await_leader(nodes[1])
+        clean_until(nodes[1], lambda: read(nodes[1])[0][0] == 2 and lacks_text(nodes[2], b"aborted"), "the first transaction to go")
 
+        os.remove(f"{nodes[3].data}/t-0/{1:020}.log")
         nodes[3].start()
-        wait_for(lambda: nodes[3].says("it may lack the markers of transactions"), "the comparison", 60)
+        wait_for(lambda: nodes[3].says("after its repair, it may lack the markers of transactions"), "the comparison", 60)
         await_isr(nodes[1], [1, 2, 3])
         elect(nodes[3])
-        equal(read(nodes[3]), written, "the records that the replica serves")
+        equal([value for _, key, value in read(nodes[3]) if key == b"k"], [b"committed"], "what the replica serves")
 
 
 def empty_checksums(node):
@@ -687,7 +691,7 @@ def a_scrub_compares_compacted_logs_by_what_readers_get():
     with cluster(log_cleaner_enable=("true", "true", "false", "true")) as nodes:
         fill_32_offsets(nodes, COMPACTED)
         write(nodes[1], [(b"k2", b"aborted")], attributes=TRANSACTIONAL, producerId=7, producerEpoch=0, baseSequence=0)
-        abort(nodes[1], 7)
+        end_transaction(nodes[1], 7)
         write(nodes[1], [(b"k3", b"replaced"), (b"k4", None)], producerId=7, producerEpoch=0, baseSequence=1)
         clean_until(nodes[1], lambda: not keys(nodes[1]) & {b"k4", "marker"}, "the tombstone and the marker to go")
         write(nodes[1], [(b"k5", b"open")], attributes=TRANSACTIONAL, producerId=8, producerEpoch=0, baseSequence=0)

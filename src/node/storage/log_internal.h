@@ -179,6 +179,7 @@ struct log {
     uint32_t tagged_below; /* 1 + the highest epoch whose tag may be on the disk; 0: no tag is */
     uint32_t checksums_written, checksums_synced; /* sequences of its checksum file */
     _Atomic int64_t unchecked_end;                /* log_needs_check, log_check_end; 0: there is no need */
+    bool may_lack_markers;                        /* log_may_lack_markers */
     uint32_t cuts;             /* how often segments were taken away other than by cleaning */
     uint32_t truncations;      /* how often its end was cut; what a future log has copied may be of before */
     uint32_t edits;            /* how often bytes in its segments were cut or overwritten */

@@ -321,11 +321,12 @@ int segment_truncate_aborts(struct log *l, struct segment *s, int64_t offset) {
     uint8_t *bytes;
     size_t len, keep = 0;
     int err = read_file(l, s, &bytes, &len);
-    if (err > 0) err = segment_distrust_aborts(l, s);
+    bool is_wrong = err > 0; /* and it stays so, until a recovery replaces it */
+    if (is_wrong) err = segment_distrust_aborts(l, s);
 
     while (keep < len && get_i64(bytes + keep + 18) < offset) keep += ABORT_ENTRY;
     if (!err && s->has_aborts) err = truncate_file(l, s, keep);
-    if (!err) set_sum(l, s, sum_of(bytes, keep));
+    if (!err && !is_wrong) set_sum(l, s, sum_of(bytes, keep));
     free(bytes);
     return err;
 }

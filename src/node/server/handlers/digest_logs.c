@@ -27,6 +27,7 @@
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/cleaner/digest.h"
+#include "node/storage/repair/damage.h"
 #include "node/storage/log.h"
 
 enum { PARTITIONS_MOST = 1024, JOB_MS = 100 };
@@ -50,12 +51,13 @@ static int16_t describe_replica(struct replica *p, struct digest_logs_response_r
 
     log_lock(p->log);
     int err = p->deleted ? OE_NOTFOUND : replica_open(p, clock_wall_ms());
+    if (!err && log_lacks_files(p->log)) err = OE_NOT_LEADER; /* nobody may be rebuilt on its word */
     if (!err) {
         out->compacted = log_config(p->log)->cleanup_compact;
         out->bytes = log_size(p->log);
         out->start_offset = log_local_start_offset(p->log);
         out->high_watermark = log_high_watermark(p->log);
-        out->is_unchecked = replica_has_unchecked_keys(p);
+        out->is_unchecked = log_needs_check(p->log) && p->replicas_n > 1;
     }
     log_unlock(p->log);
 

@@ -18,9 +18,10 @@ enum verdict {
     NO_VERDICT,
     SAME,
     DIFFERENT,
-    UNPROVEN,  /* the same keys, but a record that a later one supersedes may have lost its abort marker */
-    OVERTAKEN, /* different, but a cleaning beyond the offsets that both have may explain that */
-    NO_DIGESTS /* the other broker cannot compute any */
+    SAME_AS_UNCHECKED, /* the other replica waits for a comparison too, and no other can judge */
+    UNPROVEN,          /* no difference is known, but the log may lack markers (log_may_lack_markers) */
+    OVERTAKEN,         /* different, but a cleaning beyond the offsets that both have may explain that */
+    NO_DIGESTS         /* the other broker cannot compute any */
 };
 
 static bool digest_own(struct log *log, const struct digest_request *request,
@@ -68,11 +69,7 @@ static enum verdict compare_with(struct replica *p, int32_t broker, const struct
     struct log_digest own, others;
     answer = copies_digest(round->copies, broker, p, &request, other.bytes, round->is_interrupted, &others);
     if (answer != COPY_GIVEN || !digest_own(p->log, &request, round, &own)) return NO_VERDICT;
-
-    /* A replica that is unchecked itself is no better than this one. */
-    enum verdict verdict = compare_digests(&request, &own, &others);
-    bool may_lack_markers = own.first_transaction >= 0 && own.first_transaction < repaired_end;
-    return verdict == SAME && may_lack_markers && !*is_unchecked ? UNPROVEN : verdict;
+    return compare_digests(&request, &own, &others);
 }
 
 /* Asks the in-sync followers. One that is unchecked itself may be the one that is wrong, so a difference
@@ -101,7 +98,7 @@ static enum verdict ask_followers(struct replica *p, const struct partition *par
 
     if (agreeing < 0 || may_judge_later) return verdict;
     *asked = agreeing;
-    return SAME;
+    return SAME_AS_UNCHECKED;
 }
 
 /* A follower takes its leader's word, unless the leader is unchecked. *asked: whose verdict it is. */
@@ -133,6 +130,7 @@ static bool can_take_over(const struct replica *p, int32_t broker, int32_t leade
 static void act_on(struct replica *p, enum verdict verdict, int32_t broker, int32_t leader_epoch) {
     /* A replica that is behind can wait long for a clear verdict, and nobody counts on it yet. */
     if (verdict == OVERTAKEN) verdict = p->leads || p->in_isr || p->eligible ? NO_VERDICT : DIFFERENT;
+    if ((verdict == SAME || verdict == NO_DIGESTS) && log_may_lack_markers(p->log)) verdict = UNPROVEN;
     bool must_rebuild = verdict == DIFFERENT || verdict == UNPROVEN;
     if (must_rebuild && !can_take_over(p, broker, leader_epoch)) verdict = NO_VERDICT;
 
@@ -142,7 +140,7 @@ static void act_on(struct replica *p, enum verdict verdict, int32_t broker, int3
             "%s: after its repair, keys may be missing or deleted ones may be back. Broker %d cannot check "
             "that, because it is Apache Kafka or an older ottla",
             log_name(p->log), broker);
-    if (verdict == SAME)
+    if (verdict == SAME || verdict == SAME_AS_UNCHECKED)
         LOG_INFO("replica", "%s: after its repair it has the same keys as broker %d", log_name(p->log),
                  broker);
 

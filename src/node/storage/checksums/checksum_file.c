@@ -13,8 +13,9 @@ enum entry_kind { HEADER = 1, SEGMENT, ABORTS, FORGET, EPOCHS, OFFSETS, COMMIT, 
 enum { AT_LENGTH = 4, AT_KIND = 8, AT_FIELDS = 9 };
 enum { HEADER_BYTES = 12, SEGMENT_BYTES = 57, RANGE_BYTES = 28, ABORTS_BYTES = 16, FORGET_BYTES = 16 };
 enum { EPOCH_BYTES = 12, TAG_BYTES = 8, OFFSETS_BYTES = 25, SUCCESSOR_BYTES = 12 };
-enum { SEARCH_BYTES = 64 << 10 }; /* after a bad entry, for a whole one */
-enum { SECTOR = 512 };            /* what a disk writes whole, or not at all */
+enum { GAPS_AHEAD = 1, MAY_LACK_MARKERS = 2 }; /* the flags of OFFSETS */
+enum { SEARCH_BYTES = 64 << 10 };              /* after a bad entry, for a whole one */
+enum { SECTOR = 512 };                         /* what a disk writes whole, or not at all */
 
 /* ---- writing ---- */
 
@@ -122,7 +123,7 @@ void checksum_file_add_offsets(struct strbuf *out, const struct offsets_record *
     put_i64(p, offsets->start);
     put_i64(p + 8, offsets->clean_point);
     put_i64(p + 16, offsets->recovery_point);
-    p[24] = offsets->gaps_ahead;
+    p[24] = (offsets->gaps_ahead ? GAPS_AHEAD : 0) | (offsets->may_lack_markers ? MAY_LACK_MARKERS : 0);
     if (offsets->unchecked_end) put_i64(p + OFFSETS_BYTES, offsets->unchecked_end);
     end_entry(out, p);
 }
@@ -270,7 +271,8 @@ static bool read_offsets(struct offsets_record *offsets, const uint8_t *p, size_
     if (get_i64(p) < 0 || get_i64(p + 8) < -1) return false;
 
     int64_t unchecked_end = n > OFFSETS_BYTES ? get_i64(p + OFFSETS_BYTES) : 0;
-    *offsets = (struct offsets_record){get_i64(p), get_i64(p + 8), get_i64(p + 16), p[24], unchecked_end};
+    *offsets = (struct offsets_record){get_i64(p),         get_i64(p + 8), get_i64(p + 16),
+                                       p[24] & GAPS_AHEAD, unchecked_end,  p[24] & MAY_LACK_MARKERS};
     return true;
 }
 

@@ -11,7 +11,7 @@
  *   ABORTS    base 8 | transaction index 8
  *   FORGET    from 8 | to 8                                              segments with such bases
  *   EPOCHS    epoch 4 | offset 8, for each                               the whole list
- *   OFFSETS   log start 8 | clean point 8 | recovery point 8 | gaps ahead 1 | unchecked end 8, if any
+ *   OFFSETS   log start 8 | clean point 8 | recovery point 8 | flags 1 | unchecked end 8, if any
  *   COMMIT    first tag 8 | tag 8, for each epoch                        ends each write
  *   SUCCESSOR to 8 | CRC-32C of its file 4 | the fields of a SEGMENT     until a FORGET touches [base, to)
  *
@@ -68,7 +68,8 @@ struct offsets_record {
     int64_t start, clean_point, recovery_point;
     /* Batches that the records do not cover may leave offsets out. If false, each follows the one before. */
     bool gaps_ahead;
-    int64_t unchecked_end; /* as in struct log */
+    int64_t unchecked_end; /* this and the next are as in struct log */
+    bool may_lack_markers;
 };
 
 /* What a file says. */

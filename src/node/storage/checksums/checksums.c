@@ -28,8 +28,8 @@ static struct strbuf no_entries(void) {
 }
 
 static struct offsets_record offsets_now(const struct log *l) {
-    return (struct offsets_record){log_start_offset(l), l->clean_point, l->recovery_point,
-                                   l->open->checksums.gaps_ahead, l->unchecked_end};
+    return (struct offsets_record){log_start_offset(l),           l->clean_point,   l->recovery_point,
+                                   l->open->checksums.gaps_ahead, l->unchecked_end, l->may_lack_markers};
 }
 
 /* After a kill, a record that is ahead of its index would have the whole segment read. */
@@ -77,6 +77,7 @@ static void add_changes(struct strbuf *out, const struct log *l) {
     struct offsets_record now = offsets_now(l), saved = o->checksums.saved;
     bool must_save = now.start != saved.start || now.clean_point != saved.clean_point ||
                      now.gaps_ahead != saved.gaps_ahead || now.unchecked_end != saved.unchecked_end ||
+                     now.may_lack_markers != saved.may_lack_markers ||
                      now.recovery_point < saved.recovery_point;
     if (must_save || (out->len && now.recovery_point > saved.recovery_point))
         checksum_file_add_offsets(out, &now);

@@ -92,6 +92,7 @@ void checksums_take_offsets(struct log *l, const struct checksum_file *file) {
     if (offsets->clean_point > l->clean_point || may_fall) logdir_set_clean_point(l, offsets->clean_point);
 
     l->unchecked_end = offsets->unchecked_end;
+    l->may_lack_markers = offsets->may_lack_markers;
     if (log_needs_check(l)) logdir_tell_damage(l->dir);
 }
 

@@ -64,7 +64,6 @@ struct digesting *digest_begin(struct log *l, const struct digest_request *reque
     struct digesting *d = xcalloc(1, sizeof *d);
     *d = (struct digesting){.log = l,
                             .request = *request,
-                            .digest.first_transaction = -1,
                             .pass = request->by_key ? PASS_TRANSACTIONS : PASS_BATCHES,
                             .next = request->from,
                             .shares = 1,
@@ -136,20 +135,20 @@ static void add_record(struct digesting *d, const struct record *r) {
 /* ---- by key ---- */
 
 static int note_transaction(struct digesting *d, const uint8_t *batch, size_t size) {
-    /* A marker that the cleaner has emptied ends nothing, as for the state of the producers. */
-    if (!is_transactional(batch) || !batch_count(batch)) return 0;
+    if (!is_transactional(batch)) return 0;
     int64_t id = batch_producer_id(batch);
 
     if (!is_marker(batch)) {
-        if (hashmap_get(&d->open, &id, sizeof id)) return 0;
-        if (d->digest.first_transaction < 0) d->digest.first_transaction = batch_base_offset(batch);
+        if (!batch_count(batch) || hashmap_get(&d->open, &id, sizeof id)) return 0;
         struct open_transaction *t = xmalloc(sizeof *t);
         *t = (struct open_transaction){id, batch_base_offset(batch)};
         hashmap_put(&d->open, &t->producer_id, sizeof t->producer_id, t);
         return 0;
     }
 
+    /* A marker that the cleaner has emptied ends nothing, as for the state of the producers. */
     struct control_record marker;
+    if (!batch_count(batch)) return 0;
     if (control_read(batch, size, &marker)) return OE_CORRUPT;
     struct open_transaction *t = hashmap_del(&d->open, &id, sizeof id);
     if (t && marker.type == CONTROL_ABORT)

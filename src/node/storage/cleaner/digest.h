@@ -33,8 +33,6 @@ struct log_digest {
     int64_t start;  /* the log's records below this offset were gone before they could be read */
     bool has_gaps;  /* every batch: the log has been compacted, so only a digest by key can be compared */
     bool overtaken; /* by key: the cleaner may have removed records because of records from `to` on */
-
-    int64_t first_transaction; /* by key: the offset of the first record of any transaction; -1: none */
 };
 
 /* The log must be held until digest_end. */

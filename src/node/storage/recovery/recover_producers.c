@@ -73,10 +73,12 @@ static int await_snapshot(struct log *l) {
  * would leave that open for good. A repair sets the clean point back, so an incomplete log cannot go by it. */
 static bool is_snapshot_outdated(const struct log *l) {
     const struct producers *p = &l->open->producers;
-    if (!p->ongoing.n || !l->open->count || p->end_offset >= log_active(l)->base) return false;
+    if (!p->ongoing.n || !l->open->count) return false;
+    if (log_has_remote(l)) return false; /* only the snapshot knows what began in the store */
+    if (p->end_offset < l->clean_point) return true;
 
-    bool may_be_cleaned = l->config->cleanup_compact || l->has_gaps;
-    return p->end_offset < l->clean_point || (may_be_cleaned && log_is_incomplete(l));
+    bool may_be_cleaned = (l->config->cleanup_compact || l->has_gaps) && p->end_offset < log_active(l)->base;
+    return may_be_cleaned && log_is_incomplete(l);
 }
 
 /* The state of producers at offset `to`: a snapshot and the batches since. */

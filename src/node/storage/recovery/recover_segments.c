@@ -255,6 +255,14 @@ int recovery_read_active(struct recovery *c) {
 
 /* ---- whole segments ---- */
 
+static bool lacks_records(const struct log *l, const struct segment *s) {
+    int count;
+    const struct damaged_range *ranges = log_damaged_ranges(l, &count);
+    for (const struct damaged_range *r = ranges; r < ranges + count; r++)
+        if (r->segment == s->base && r->from < r->to && r->to > l->start) return true;
+    return false;
+}
+
 /* Reads a whole segment, and rebuilds its indexes. */
 static int recover_whole_segment(struct recovery *c, struct segment *s, struct reading *r) {
     struct log *l = c->log;
@@ -273,7 +281,7 @@ static int recover_whole_segment(struct recovery *c, struct segment *s, struct r
     if (!err) err = read_batches(c, s, 0, s->base, r);
 
     /* A new index would hide from the repair that nobody knows whether a damaged marker was an abort. */
-    bool stays_wrong = has_lost_aborts && log_is_incomplete(l) && damage_from(l, s, 0);
+    bool stays_wrong = has_lost_aborts && log_is_incomplete(l) && lacks_records(l, s);
     if (!err && !stays_wrong) err = segment_replace_aborts(l, s, r->rebuilt.at, r->rebuilt.n);
     vec_free(&r->rebuilt);
     free(r->aborts);

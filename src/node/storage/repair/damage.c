@@ -22,10 +22,12 @@ bool log_needs_repair(const struct log *l) { return l->needs_repair || l->lacks_
 
 bool log_needs_check(const struct log *l) { return l->unchecked_end > 0; }
 int64_t log_check_end(const struct log *l) { return l->unchecked_end < l->end ? l->unchecked_end : l->end; }
+bool log_may_lack_markers(const struct log *l) { return l->may_lack_markers; }
 
 /* If it is not saved, the next start compares once more. */
 void log_end_check(struct log *l) {
     l->unchecked_end = 0;
+    l->may_lack_markers = false;
     if (l->open) checksums_save(l);
 }
 

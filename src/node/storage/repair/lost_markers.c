@@ -110,7 +110,10 @@ static bool has_seen(const struct log *l, const struct lost_part *part, int64_t 
 static bool may_lack_an_index(struct log *l, const struct lost_part *part) {
     for (int i = 0; l->damage && i < l->damage->count; i++)
         if (!l->damage->ranges[i].size && l->damage->ranges[i].to > part->from) return true;
-    return segment_has_lost_aborts(l, log_floor(l, part->range->segment)) != 0;
+
+    for (struct segment *s = log_floor(l, part->range->segment); s <= log_active(l); s++)
+        if (segment_has_lost_aborts(l, s)) return true;
+    return false;
 }
 
 static bool has_ended(const struct log *l, const struct lost_marker *txn) {
@@ -154,6 +157,7 @@ static int list_commits(struct log *l, const struct lost_part *part, const struc
                         struct lost_markers *commits, struct lost_markers *doubtful,
                         struct lost_markers *unknown) {
     const struct producers *p = &before->producers;
+    if (!p->ongoing.n) return 0;
     bool has_every_index = !may_lack_an_index(l, part);
 
     for (int i = 0; i < p->ongoing.n; i++) {

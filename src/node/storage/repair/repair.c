@@ -667,12 +667,12 @@ static bool has_transactions(const struct repair *r) {
     return false;
 }
 
-/* The other replica has been cleaned differently, so the piece may lack a marker that was here, or bring back
- * records that were gone. The transaction indexes are derived again, and the keys must be compared. */
-static int doubt_mixed_log(const struct repair *r) {
+/* The other replica has been cleaned differently, so the piece may lack a tombstone or a marker that was here,
+ * or bring back records that were gone. */
+static void note_foreign_cleaning(const struct repair *r) {
     struct log *l = r->log;
     if (r->next > l->unchecked_end) l->unchecked_end = r->next;
-    return has_transactions(r) ? damage_make_incomplete(l, l->open->segments[0].base) : 0;
+    l->may_lack_markers |= has_transactions(r);
 }
 
 static int write_piece(struct repair *r, int64_t now_ms) {
@@ -688,8 +688,14 @@ static int write_piece(struct repair *r, int64_t now_ms) {
 
     /* segment_begin_repair saves what these two change. Of bytes that are missing, nobody knows the size. */
     bool may_differ = r->batches.len + bytes_left(r) != r->range.size || !r->range.size;
-    if (r->compacted && r->has_copy && may_differ && (err = doubt_mixed_log(r))) return err;
+    if (r->compacted && r->has_copy && may_differ) note_foreign_cleaning(r);
     if (r->has_records) mark_as_dirty(l, r->first);
+
+    /* The transaction indexes must fit the new batches. Any earlier, the log would be incomplete for as long as
+     * other damage waits for a copy. */
+    bool ends_all_damage = is_last_piece(r) && l->damage->count == 1;
+    if (l->may_lack_markers && ends_all_damage) err = damage_make_incomplete(l, l->open->segments[0].base);
+    if (err) return err;
 
     struct segment *s = log_floor(l, r->range.segment);
     if ((err = leave_journal(l, s)) || (err = segment_begin_repair(l, s, &r->range))) return err;

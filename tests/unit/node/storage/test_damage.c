@@ -972,7 +972,7 @@ static void an_abort_that_the_other_copy_has_cleaned_away_leaves_the_index(void 
     copy_let_time_pass(c);
     assert_int_equal(log_verify_from(c->l, 0), 0);
     repair_from_cleaned(c, copies[1], 0, second);
-    assert_true(log_needs_check(c->l));
+    assert_true(log_needs_check(c->l) && log_may_lack_markers(c->l));
 
     struct log_slice slice;
     struct arena arena;
