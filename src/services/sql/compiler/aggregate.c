@@ -108,7 +108,10 @@ static struct expr *analyze_distinct_input(struct compiler *c, struct aggregate 
     for (int i = 0; i < a->direct.n; i++) {
         order_check_equality(c, a->compared.at[i]);
         struct expr *key = expr_key(c, a->compared.at[i]);
-        has_sort_key |= key != a->compared.at[i];
+
+        /* The engine knows which intervals are equal, and grouping sets have no other way. */
+        bool can_do_without = c->scope->has_grouping_sets && a->compared.at[i]->type.oid == SQL_INTERVAL;
+        has_sort_key |= key != a->compared.at[i] && !can_do_without;
         PUSH(c, keys, guard_argument(c, key, filter));
     }
 
