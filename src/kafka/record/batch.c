@@ -61,6 +61,14 @@ void batch_set_max_timestamp(uint8_t *b, size_t size, bool log_append_time, int6
     put_u32(b + BATCH_AT_CRC, crc32c(0, b + BATCH_AT_ATTRIBUTES, size - BATCH_AT_ATTRIBUTES));
 }
 
+void batch_clear_timestamps(uint8_t *b, size_t size) {
+    ASSERT(batch_magic(b) == 2 && size >= BATCH_HEADER);
+    ASSERT(batch_base_timestamp(b) == batch_max_timestamp_v2(b));
+    put_i64(b + 27, NO_TIMESTAMP);
+    put_i64(b + 35, NO_TIMESTAMP);
+    put_u32(b + BATCH_AT_CRC, crc32c(0, b + BATCH_AT_ATTRIBUTES, size - BATCH_AT_ATTRIBUTES));
+}
+
 void batch_builder_init(struct batch_builder *b, const struct batch_options *options, size_t limit) {
     *b = (struct batch_builder){.options = *options, .max_timestamp = NO_TIMESTAMP};
     b->last_offset = (int64_t)((uint64_t)options->base_offset - 1); /* may be the least there is */

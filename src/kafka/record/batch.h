@@ -88,11 +88,13 @@ int64_t batch_peek(const uint8_t *b, size_t n);
 /* Checks a whole batch of n bytes (any magic): length, magic, CRC. 0 or OE_CORRUPT. */
 int batch_check(const uint8_t *b, size_t n);
 
-/* Patches in place. Only batch_set_max_timestamp changes bytes under the CRC, and computes it again. */
+/* Patches in place. Only the two for timestamps change bytes under the CRC, and compute it again. */
 static inline void batch_set_base_offset(uint8_t *b, int64_t v) { put_i64(b, v); }
 static inline void batch_set_leader_epoch(uint8_t *b, int32_t v) { put_i32(b + 12, v); }
 /* size: of the whole batch. log_append_time sets the attribute, or clears it. */
 void batch_set_max_timestamp(uint8_t *b, size_t size, bool log_append_time, int64_t timestamp);
+/* Gives NO_TIMESTAMP to the records of a batch in which all have the same time. */
+void batch_clear_timestamps(uint8_t *b, size_t size);
 
 /* A record of magic 2 where it lies. key, value NULL: null. The headers are encoded, and end at `end`. */
 struct raw_record {

@@ -18,6 +18,7 @@
 #include "base/io/worker.h"
 #include "base/mem.h"
 #include "data/contracts/split.h"
+#include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/delta.h"
 #include "node/cluster/image/image.h"
@@ -95,6 +96,13 @@ static void on_timer(struct timer *t) {
         attempt(d);
 }
 
+/* The clock of the topic's leader may be far from ours. False: they have none already. */
+static bool drop_timestamps(struct letters *letters) {
+    if (batch_base_timestamp(letters->bytes) == NO_TIMESTAMP) return false;
+    batch_clear_timestamps(letters->bytes, letters->len);
+    return true;
+}
+
 static void take_outcome(struct letter_write *d, int16_t error) {
     switch (error) {
     case KERR_NONE:
@@ -110,8 +118,13 @@ static void take_outcome(struct letter_write *d, int16_t error) {
         break;
     case KERR_TOPIC_AUTHORIZATION_FAILED: finish(d, "the brokers have no right to write to it", true); break;
     case KERR_POLICY_VIOLATION: finish(d, "a link or a restore has made it read-only", true); break;
-    case KERR_INVALID_RECORD:
-    case KERR_INVALID_TIMESTAMP: finish(d, "it refuses them; check whether it is compacted", true); break;
+    case KERR_INVALID_RECORD: finish(d, "it refuses them; check whether it is compacted", true); break;
+    case KERR_INVALID_TIMESTAMP:
+        if (drop_timestamps(d->letters))
+            attempt(d);
+        else
+            finish(d, "it refuses their timestamps", true);
+        break;
     default: try_later(d, kerr_message(error));
     }
 }

@@ -24,8 +24,8 @@ struct letter_write {
     int32_t partition;  /* likewise */
     const struct log_config
         *config; /* the source's: a missing topic is created as durable. NULL: it is not created */
-    const struct letters *letters;        /* those that are not committed yet */
-    int64_t deadline_ms;                  /* monotonic */
+    struct letters *letters; /* those that are not committed yet; their timestamps may be dropped */
+    int64_t deadline_ms;     /* monotonic */
     void (*done)(struct letter_write *d); /* the writer's thread, once */
 
     /* The outcome. After a failure, some letters may have been written. */
