@@ -109,7 +109,7 @@ static bool may_be_there(const struct damage_spot *s) { return !s->repaired || s
 static bool collides(const struct damage *d, const struct damage_spot *s) {
     for (const struct damage_spot *o = d->spots; o < d->spots + d->spots_n; o++) {
         if (o->topic != s->topic || o->partition != s->partition) continue;
-        bool overlaps = may_be_there(o) && o->from < s->to && s->from < o->to;
+        bool overlaps = (may_be_there(o) || o->is_in_copy) && o->from < s->to && s->from < o->to;
         if (s->topic == WATCH_TOPICS ? o->at != s->at : overlaps) return true;
     }
     return false;
@@ -183,6 +183,18 @@ bool damage_writeback(struct member *m, struct random *r) {
     if (!sim_disk_fail_writeback(m->disk, c.path)) return false;
     add_spot(&c, "a failed background write");
     return true;
+}
+
+void damage_note_copy(struct member *m) {
+    struct damage *d = &m->cluster->damage;
+    for (struct damage_spot *s = d->spots; s < d->spots + d->spots_n; s++)
+        if (s->at == m) s->is_in_copy = may_be_there(s);
+}
+
+void damage_note_going_back(struct member *m) {
+    struct damage *d = &m->cluster->damage;
+    for (struct damage_spot *s = d->spots; s < d->spots + d->spots_n; s++)
+        if (s->at == m && s->is_in_copy) s->repaired = false;
 }
 
 void damage_note_harm(struct member *m) {

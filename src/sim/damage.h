@@ -29,6 +29,7 @@ struct damage_spot {
     bool running;     /* the damage was done under a running process */
     bool looks_torn;  /* zeros, or the last batch: after a power cut, it is taken for an unfinished write */
     bool repaired;    /* a pass of the scrubber has ended since, and left nothing to repair */
+    bool is_in_copy;  /* the last copy of the disk has it, and may be put back */
     bool is_in_pass;  /* the node had the log when the latest pass began */
     bool is_stray;    /* that pass has not seen the log. The node may take its folder back, with the damage */
 };
@@ -44,6 +45,9 @@ struct damage {
 bool damage_bytes(struct member *m, struct random *r);
 bool damage_writeback(struct member *m, struct random *r);
 
+/* The member's disk has been copied; some or all of that copy may have been put back. */
+void damage_note_copy(struct member *m);
+void damage_note_going_back(struct member *m);
 /* Some file of the member has been harmed (sim/harm.h). */
 void damage_note_harm(struct member *m);
 

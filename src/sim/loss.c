@@ -16,6 +16,11 @@ enum { PATH = 700, GAP_TRIES = 40 };
 
 static uint64_t below(struct random *random, uint64_t n) { return random_below(random, n); }
 
+static void go_back(struct member *m, const char *path, bool mounted_again) {
+    sim_disk_go_back(m->disk, path, mounted_again);
+    damage_note_going_back(m);
+}
+
 /* ---- a directory ---- */
 
 static bool lose_directory(struct member *m, struct random *random) {
@@ -27,7 +32,7 @@ static bool lose_directory(struct member *m, struct random *random) {
     if (below(random, 2))
         sim_disk_remove(m->disk, member_dir(dir));
     else
-        sim_disk_go_back(m->disk, member_dir(dir), true);
+        go_back(m, member_dir(dir), true);
     return true;
 }
 
@@ -82,7 +87,7 @@ static bool lose_partition(struct member *m, struct random *random) {
 
     uint64_t what = m->killed ? below(random, 4) : 0;
     if (what == 1) {
-        sim_disk_go_back(m->disk, path, false);
+        go_back(m, path, false);
         return true;
     }
     if (what > 1 && !choose_segment(m, random, path)) return false;

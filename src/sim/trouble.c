@@ -185,6 +185,7 @@ static void few_descriptors(struct trouble *t, struct member *m) {
 /* Keeps a copy of its disk, which it may get back later (sim/loss.h). */
 static void copy_disk(struct trouble *t, struct member *m) {
     for (int dir = 0; dir < m->cluster->dirs_n; dir++) sim_disk_remember(m->disk, member_dir(dir));
+    damage_note_copy(m);
 }
 
 static void rot(struct trouble *t, struct member *m) {
