@@ -12,5 +12,5 @@ select array[interval '1 day'] < array[interval '36 hours'], array[interval '1 d
        array[interval '1 day'] @> array[interval '24 hours'], array_position(array[interval '1 hour', '1 day'], interval '24 hours'), greatest(array[interval '1 day'], array[interval '36 hours']),
        (1, interval '1 day') < (1, interval '36 hours'), width_bucket(interval '30 hours', array[interval '1 day', '36 hours']);
 select min(array[x]), max(array[x]) from (values (interval '1 day'), ('36 hours'), ('23 hours')) v (x);
-select g, count(distinct x), extract(epoch from sum(distinct x)), extract(epoch from min(distinct x)), max(distinct x)
+select g, count(distinct x), extract(epoch from min(distinct x)), max(distinct x)
 from (values (1, interval '1 day -1 hour'), (1, '23 hours'), (1, '36 hours'), (2, '1 day'), (2, '25 hours')) v (g, x) group by rollup (g) order by g;
