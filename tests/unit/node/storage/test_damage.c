@@ -599,19 +599,22 @@ static void repaired_records_are_cleaned_again(void **state) {
     copy_destroy(intact);
 }
 
-/* Its topic was compacted once. The gap came from the leader, and lies between two segments. */
+/* The gap came from the leader, and lies between two segments. Nothing says that the topic is compacted: it
+ * was once, or the node has no metadata yet. */
 static void a_gap_that_a_follower_has_copied_is_no_damage(void **state) {
     struct copy *leader = filled();
     size_t size;
     uint8_t batch[BATCH_BYTES];
-    for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++) {
+    for (int variant = 0; variant < 6; variant++) {
         struct copy *c = copy_create(SEGMENT);
+        c->config.cleanup_compact = variant & 1;
         copy_append(c, 3, SEGMENT);
         assert_int_equal(logdir_checkpoint(c->d), 0);
         append_batch(c,
                      memcpy(batch, sim_disk_bytes(leader->disk, copy_path(40, ".log"), &size), sizeof batch),
                      sizeof batch);
-        copy_stop(c, how);
+        copy_stop(c, (enum stop)(variant / 2));
+        c->config.cleanup_compact = false;
         copy_start(c);
         assert_int_equal(log_verify_from(c->l, 0), 0);
         assert_false(log_needs_repair(c->l));
