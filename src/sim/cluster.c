@@ -177,6 +177,9 @@ static void serve(struct member *m) {
     struct strbuf error;
     struct node *n = NULL;
     strbuf_init(&error, 4096);
+
+    /* Formatting makes it a controller on a new disk, which has no epochs or votes to keep. */
+    if (m == m->cluster->victim && harm_looks_like_new_disk(m)) watch_forget_voter(&m->cluster->watch, m->id);
     if (m->cluster->members_n == 1 || !member_format(m, &error)) {
         struct config *config = member_config(m, &error);
         n = config ? node_start(config, &error) : NULL;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/err.h"
 #include "base/io/fs/file.h"
 #include "base/io/sim/sim_disk.h"
 #include "base/io/sim/sim_host.h"
@@ -281,6 +282,15 @@ bool harm_looks_like_new_cluster(struct member *m) {
     struct meta_properties identity;
     bool has_promises = !promises_read_identity(fs, member_dir(0), &identity);
     return (folder.has_first_snapshot || m->has_harmed_bootstrap) && !folder.has_records && !has_promises;
+}
+
+bool harm_looks_like_new_disk(struct member *m) {
+    char state[HARM_PATH];
+    struct fs_stat st;
+    struct fs *fs = sim_disk_fs(m->disk);
+    metadata_path("quorum-state", state);
+    return fs_stat(fs, MEMBER_DATA "/meta.properties", &st) == OE_NOTFOUND &&
+           fs_stat(fs, state, &st) == OE_NOTFOUND;
 }
 
 void harm_format_to_join(struct member *m) {

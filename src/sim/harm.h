@@ -48,6 +48,8 @@ bool harm_looks_like_new_cluster(struct member *m);
 /* Leaves such a directory as `ottla storage format --no-initial-controllers` would, but with the same
  * directory id, so that the member remains a voter. */
 void harm_format_to_join(struct member *m);
+/* Has it lost both its identity and the state of its quorum, as after `rm -r *`? */
+bool harm_looks_like_new_disk(struct member *m);
 /* Frees what the harm holds. */
 void harm_forget(struct harm *harm);
 /* Keeps what the member's disk has now, as the older version that a later harm may put back. */
