@@ -18,6 +18,7 @@
 #include "client/client.h"
 #include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
+#include "node/cluster/image/image.h"
 #include "sim/client.h"
 
 enum {
@@ -144,6 +145,12 @@ static void start_over(struct producer *p, struct client_connection *k) {
     sim_client_pause(p->c, PAUSE_MS);
 }
 
+/* The manual promises nothing about the answers of a leader that has been replaced, and has not heard of it. */
+static bool has_asked_former_leader(const struct producer *p) {
+    const struct partition *now = cluster_partition(p->c->site, CLUSTER_TOPIC, p->partition);
+    return now && now->leader_epoch > p->c->epochs[p->partition];
+}
+
 /* Handles the response for the first batch in flight. false: send it again. */
 static bool handle_response(struct producer *p, int16_t code, int64_t offset) {
     struct client_history *h = &p->c->cluster->history;
@@ -152,7 +159,8 @@ static bool handle_response(struct producer *p, int16_t code, int64_t offset) {
     if (code) LOG_INFO("sim", "record %u: %s", f->first, kerr_name(code));
     if (client_retriable(code)) return false;
     if (code == KERR_POLICY_VIOLATION && p->c->roams) return false; /* the roles change, or just have */
-    if (code == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && h->replicated && p->refusals++ < REFUSALS) return false;
+    if (code == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && h->replicated)
+        if (has_asked_former_leader(p) || p->refusals++ < REFUSALS) return false;
     if (code == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && idempotent(p) && p->window > 1 &&
         f->starts != starts(p)) {
         p->lost_order = true;
