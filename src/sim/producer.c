@@ -145,7 +145,7 @@ static void start_over(struct producer *p, struct client_connection *k) {
     sim_client_pause(p->c, PAUSE_MS);
 }
 
-/* The manual promises nothing about the answers of a leader that has been replaced, and has not heard of it. */
+/* The manual promises nothing about the answers of a leader that was replaced, and does not know it. */
 static bool has_asked_former_leader(const struct producer *p) {
     const struct partition *now = cluster_partition(p->c->site, CLUSTER_TOPIC, p->partition);
     return now && now->leader_epoch > p->c->epochs[p->partition];

@@ -762,8 +762,8 @@ static int append_replicated_batch(struct log *l, const struct log_append_args *
     int64_t first = segment_base_for(o, batch), last = batch_last_offset(batch);
     ASSERT(last >= first);
 
-    /* The leader's log was compacted, and the gap must not pass for damage. The policy cannot vouch for it: it
-     * may change, and a start opens logs before it knows their topics. */
+    /* The leader's log was compacted, and the gap must not pass for damage. The policy cannot vouch for it:
+     * it may change, and a start opens logs before it knows their topics. */
     if (first > o->next_offset && v2) log_keep_gap(l);
     int err = make_room(l, batch, n, first, last, args->now_ms);
     if (err) return io_fault(l, result, err, "rolling");

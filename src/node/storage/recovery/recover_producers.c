@@ -70,7 +70,7 @@ static int await_snapshot(struct log *l) {
 }
 
 /* The cleaner may have removed the marker of a transaction that the loaded snapshot has open, and a replay
- * would leave that open for good. A repair sets the clean point back, so an incomplete log cannot go by it. */
+ * would leave that open for good. A repair lowers the clean point, so an incomplete log cannot go by it. */
 static bool is_snapshot_outdated(const struct log *l) {
     const struct producers *p = &l->open->producers;
     if (!p->ongoing.n || !l->open->count) return false;

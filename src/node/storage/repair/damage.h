@@ -38,8 +38,8 @@ bool log_needs_repair(const struct log *l);
 bool log_needs_check(const struct log *l);
 /* The comparison must cover the offsets below this one. [locked] */
 int64_t log_check_end(const struct log *l);
-/* Has such a repair touched a log with transactions? Then equal keys do not prove it: an aborted record that a
- * later one supersedes may have lost its marker. [locked], and it is open. */
+/* Has such a repair touched a log with transactions? Then equal keys do not prove it: an aborted record that
+ * a later one supersedes may have lost its marker. [locked], and it is open. */
 bool log_may_lack_markers(const struct log *l);
 /* Records that the comparison is done. [locked] */
 void log_end_check(struct log *l);

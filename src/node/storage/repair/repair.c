@@ -667,8 +667,8 @@ static bool has_transactions(const struct repair *r) {
     return false;
 }
 
-/* The other replica has been cleaned differently, so the piece may lack a tombstone or a marker that was here,
- * or bring back records that were gone. */
+/* The other replica has been cleaned differently, so the piece may lack a tombstone or a marker that was
+ * here, or bring back records that were gone. */
 static void note_foreign_cleaning(const struct repair *r) {
     struct log *l = r->log;
     if (r->next > l->unchecked_end) l->unchecked_end = r->next;
@@ -691,8 +691,8 @@ static int write_piece(struct repair *r, int64_t now_ms) {
     if (r->compacted && r->has_copy && may_differ) note_foreign_cleaning(r);
     if (r->has_records) mark_as_dirty(l, r->first);
 
-    /* The transaction indexes must fit the new batches. Any earlier, the log would be incomplete for as long as
-     * other damage waits for a copy. */
+    /* The transaction indexes must fit the new batches. Any earlier, the log would be incomplete for as long
+     * as other damage waits for a copy. */
     bool ends_all_damage = is_last_piece(r) && l->damage->count == 1;
     if (l->may_lack_markers && ends_all_damage) err = damage_make_incomplete(l, l->open->segments[0].base);
     if (err) return err;
