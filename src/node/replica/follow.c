@@ -300,6 +300,7 @@ void follow_begin(struct follow *f) {
     if (follows && !err && !f->checks_start && !is_repaired_first) {
         purges_begin_fetching(&f->evidence, p, f->connection->losses);
         find_position(f);
+        p->may_be_proposed |= !log_lacks_files(p->log);
         /* The previous process may have ended between writing and flushing, and the first fetch says that
          * all of it is here. */
         flushes = await_flush_if_needed(f);
@@ -804,8 +805,9 @@ static int rebuild_log(struct follow *f, int64_t now_ms) {
     struct log *log = f->replica->log;
     bool starts_over = log_must_rebuild(log);
 
-    /* The controller still counts on this copy. The repairer is asking it not to. */
-    if (starts_over && f->replica->in_isr && f->replica->all->can_leave_isr) {
+    /* The controller counts on this copy, or may be about to. The repairer is asking it not to. */
+    bool may_join = f->replica->may_be_proposed && !f->replica->is_assigned_lost;
+    if (starts_over && (f->replica->in_isr || may_join) && f->replica->all->can_leave_isr) {
         LOG_LIMITED(LOG_INFO, "replica", "%s: the rebuild waits until this replica has left the ISR",
                     log_name(log));
         return OE_INVALID;
@@ -820,6 +822,7 @@ static int rebuild_log(struct follow *f, int64_t now_ms) {
     replica_wake(f->replica);
     f->knows_rebuild_end = true;
     if (!starts_over) return 0;
+    f->replica->may_be_proposed = false;
     LOG_WARN("replica", "%s: files are missing: rebuilding the log from broker %d", log_name(log),
              f->connection->leader);
     comparison_end(&f->comparison);

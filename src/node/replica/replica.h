@@ -96,6 +96,8 @@ struct replica {
     struct store_duties store;
     bool gaps_in_doubt;    /* purges.h: it must not join the ISR before it has read the leader's log again */
     bool in_isr, eligible; /* this replica is in the ISR, or in the ELR */
+    bool is_assigned_lost; /* the metadata has it in the directory LOST, so it cannot join the ISR */
+    bool may_be_proposed;  /* it has fetched with this log, so a leader may be adding it to the ISR */
     bool leads;
     bool deleted;                         /* the topic is gone, or the replica has moved to other nodes */
     bool moved_away;                      /* with `deleted`: the replica has moved to other nodes */

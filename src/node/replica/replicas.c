@@ -158,6 +158,7 @@ static void take_role(struct replicas *rs, struct replica *p, const struct parti
     bool other_role = role_update(p, p->topic->mirror);
     p->in_isr = id_list_has(now->isr, now->isr_n, rs->node_id);
     p->eligible = id_list_has(partition_elr(now), now->elr_n, rs->node_id);
+    p->is_assigned_lost = uuid_equal(&partition_directories(now)[own_place(rs, now)], &directory_lost);
     enum follower_standing standing = find_standing(p, now, first_role);
     note_election(p, now, first_role);
     bool is_unclean_election = leads && !p->leads && p->store.elected_uncleanly;

@@ -70,7 +70,7 @@ static bool has_damaged_records(const struct log *log) {
 /* With the log's lock. R-248. A follower leaves the ISR before it is rebuilt. It stays aside until it has
  * fetched something, because its leader would take it back for its former log end. */
 static bool must_leave_for_rebuild(const struct replica *p) {
-    if (log_must_rebuild(p->log)) return p->in_isr || p->steps_aside;
+    if (log_must_rebuild(p->log)) return p->in_isr || p->may_be_proposed || p->steps_aside;
     return p->steps_aside && log_end_offset(p->log) == log_local_start_offset(p->log);
 }
 
