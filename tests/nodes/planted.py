@@ -203,10 +203,9 @@ SCRIPTED = {
     "an epoch without a batch takes any tag": (
         "src/node/replica/role.c", "if (has_no_batch || tags_contradict(", "if (tags_contradict(", "P"),
     "tiering insists on its own clock": (
-        "src/node/server/tiering/metadata.c", "if (error == KERR_INVALID_TIMESTAMP) timestamp = NO_TIMESTAMP;", "", "T5"),
+        "src/node/server/tiering/metadata.c", "step <= TIME_STEPS_BACK; step++", "step < 1; step++", "T5"),
     "dead letters insist on their own clock": (
-        "src/node/server/partitions/dead_letters.c", "if (drop_timestamps(d->letters))", "if (!d && drop_timestamps(d->letters))",
-        "does not come to its end"),
+        "src/node/server/partitions/dead_letters.c", "d->steps_back++ == TIME_STEPS_BACK", "d->steps_back++ == 0", "does not come to its end"),
     "the judge gives a long backlog no more time": (
         "src/sim/run.c", "if (progress_of(c) > progress) {", "if (progress < 0) {", "does not come to its end"),
 }

@@ -61,11 +61,10 @@ void batch_set_max_timestamp(uint8_t *b, size_t size, bool log_append_time, int6
     put_u32(b + BATCH_AT_CRC, crc32c(0, b + BATCH_AT_ATTRIBUTES, size - BATCH_AT_ATTRIBUTES));
 }
 
-void batch_clear_timestamps(uint8_t *b, size_t size) {
-    ASSERT(batch_magic(b) == 2 && size >= BATCH_HEADER);
-    ASSERT(batch_base_timestamp(b) == batch_max_timestamp_v2(b));
-    put_i64(b + 27, NO_TIMESTAMP);
-    put_i64(b + 35, NO_TIMESTAMP);
+void batch_shift_timestamps(uint8_t *b, size_t size, int64_t ms) {
+    ASSERT(batch_magic(b) == 2 && size >= BATCH_HEADER && !batch_has_horizon(b));
+    put_i64(b + 27, batch_base_timestamp(b) + ms);
+    put_i64(b + 35, batch_max_timestamp_v2(b) + ms);
     put_u32(b + BATCH_AT_CRC, crc32c(0, b + BATCH_AT_ATTRIBUTES, size - BATCH_AT_ATTRIBUTES));
 }
 

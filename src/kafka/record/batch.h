@@ -93,8 +93,8 @@ static inline void batch_set_base_offset(uint8_t *b, int64_t v) { put_i64(b, v);
 static inline void batch_set_leader_epoch(uint8_t *b, int32_t v) { put_i32(b + 12, v); }
 /* size: of the whole batch. log_append_time sets the attribute, or clears it. */
 void batch_set_max_timestamp(uint8_t *b, size_t size, bool log_append_time, int64_t timestamp);
-/* Gives NO_TIMESTAMP to the records of a batch in which all have the same time. */
-void batch_clear_timestamps(uint8_t *b, size_t size);
+/* Adds to the timestamp of each record. */
+void batch_shift_timestamps(uint8_t *b, size_t size, int64_t ms);
 
 /* A record of magic 2 where it lies. key, value NULL: null. The headers are encoded, and end at `end`. */
 struct raw_record {

@@ -96,10 +96,12 @@ static void on_timer(struct timer *t) {
         attempt(d);
 }
 
-/* The clock of the topic's leader may be far from ours. False: they have none already. */
-static bool drop_timestamps(struct letters *letters) {
-    if (batch_base_timestamp(letters->bytes) == NO_TIMESTAMP) return false;
-    batch_clear_timestamps(letters->bytes, letters->len);
+/* The clock of the topic's leader may be far behind ours. False: no more steps are left. */
+static bool step_back_in_time(struct letter_write *d) {
+    if (d->steps_back++ == TIME_STEPS_BACK) return false;
+
+    for (struct letters *l = d->letters; l; l = l->next)
+        batch_shift_timestamps(l->bytes, l->len, -TIME_STEP_BACK_MS);
     return true;
 }
 
@@ -120,10 +122,10 @@ static void take_outcome(struct letter_write *d, int16_t error) {
     case KERR_POLICY_VIOLATION: finish(d, "a link or a restore has made it read-only", true); break;
     case KERR_INVALID_RECORD: finish(d, "it refuses them; check whether it is compacted", true); break;
     case KERR_INVALID_TIMESTAMP:
-        if (drop_timestamps(d->letters))
+        if (step_back_in_time(d))
             attempt(d);
         else
-            finish(d, "it refuses their timestamps", true);
+            finish(d, "it refuses their timestamps; check the brokers' clocks", true);
         break;
     default: try_later(d, kerr_message(error));
     }
@@ -330,6 +332,7 @@ static void begin(struct mail *m) {
 
 void dead_letters_send(struct dead_letters *all, struct letter_write *d) {
     d->all = all;
+    d->steps_back = 0;
     d->timer.on_due = on_timer;
     d->mail.deliver = begin;
     loop_post(all->loop, &d->mail);

@@ -24,7 +24,7 @@ struct letter_write {
     int32_t partition;  /* likewise */
     const struct log_config
         *config; /* the source's: a missing topic is created as durable. NULL: it is not created */
-    struct letters *letters; /* those that are not committed yet; their timestamps may be dropped */
+    struct letters *letters; /* those that are not committed yet; their timestamps may be lowered */
     int64_t deadline_ms;     /* monotonic */
     void (*done)(struct letter_write *d); /* the writer's thread, once */
 
@@ -37,6 +37,7 @@ struct letter_write {
     struct dead_letters *all;
     struct letter_write *next, **link;
     int64_t create_at_ms;
+    int steps_back; /* how often the timestamps were lowered */
     struct mail mail;
     struct timer timer;
     struct own_attempt *own; /* that is under way */

@@ -13,6 +13,10 @@ struct codec;
 struct node;
 struct replica;
 
+/* A leader refuses a timestamp that is an hour ahead of its clock. A broker that writes to another one then
+ * goes back in these steps, so retention takes its records for at most one step older than they are. */
+enum { TIME_STEP_BACK_MS = 30 * 60 * 1000, TIME_STEPS_BACK = 48 };
+
 struct own_append {
     uint8_t *batch; /* a single batch; its offsets are set */
     size_t n;

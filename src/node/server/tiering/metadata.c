@@ -24,6 +24,7 @@
 #include "node/server/network/peers.h"
 #include "node/server/network/error_map.h"
 #include "node/server/node.h"
+#include "node/server/partitions/own_append.h"
 #include "node/server/tiering/internal.h"
 #include "node/storage/repair/damage.h"
 
@@ -502,15 +503,21 @@ static int16_t append_value(struct tiering *t, int32_t shard, int32_t own_epoch,
     return error;
 }
 
+/* The clock of the shard's leader may be far behind ours. Readers take the time from the value. */
+static int16_t append_in_time(struct tiering *t, int32_t shard, int32_t own_epoch, const struct writer *value,
+                              int64_t timestamp) {
+    int16_t error = append_value(t, shard, own_epoch, value, timestamp);
+    for (int step = 1; error == KERR_INVALID_TIMESTAMP && step <= TIME_STEPS_BACK; step++)
+        error = append_value(t, shard, own_epoch, value, timestamp - (int64_t)step * TIME_STEP_BACK_MS);
+    return error;
+}
+
 /* A record may arrive twice, which changes nothing. */
 static int commit(struct tiering *t, int32_t shard, int32_t own_epoch, const struct writer *value,
                   int64_t timestamp, struct strbuf *problem) {
-    int16_t error = append_value(t, shard, own_epoch, value, timestamp);
-    for (int i = 1; error && i < WRITE_ATTEMPTS && tiering_pause(t, FIRST_PAUSE_MS << (i - 1)); i++) {
-        /* The clock of the shard's leader is far from ours. Readers take the time from the value anyway. */
-        if (error == KERR_INVALID_TIMESTAMP) timestamp = NO_TIMESTAMP;
-        error = append_value(t, shard, own_epoch, value, timestamp);
-    }
+    int16_t error = append_in_time(t, shard, own_epoch, value, timestamp);
+    for (int i = 1; error && i < WRITE_ATTEMPTS && tiering_pause(t, FIRST_PAUSE_MS << (i - 1)); i++)
+        error = append_in_time(t, shard, own_epoch, value, timestamp);
 
     if (!error) return read_shard(t, shard, clock_mono_ns(), problem);
     strbuf_addf(problem, REMOTE_METADATA_TOPIC "-%d cannot be written: %s", shard, kerr_name(error));
