@@ -62,6 +62,7 @@ struct member {
     bool killed;               /* its process was killed, but its machine did not lose power */
     bool may_refuse;           /* to start, because a harm needs its operator (F1 in episodes.h) */
     bool has_harmed_bootstrap; /* its bootstrap.checkpoint is damaged */
+    bool has_harmed_promises;  /* some harm has come to its promises (node/cluster/log/promises.h) */
     int64_t harmed_segments;   /* how many were in its folders when those were harmed */
     bool may_refill;           /* its table has not been seen complete since a rewind */
     bool abstains;             /* from elections of the quorum, when it was last watched */

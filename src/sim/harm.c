@@ -229,6 +229,7 @@ static bool harm_entry(struct member *m, struct random *random, const struct ent
 
         *votes = after;
         if (!strcmp(e->path, BOOTSTRAP_FILE)) m->has_harmed_bootstrap = apply != remove_it;
+        m->has_harmed_promises |= str_ends_with(e->path, "/" PROMISES_FILE);
         LOG_INFO("sim", "%s: harm to %s: %s, at byte %zu of %zu", m->name, e->path, harms[k].what, t.at,
                  t.size);
         return true;
@@ -281,6 +282,9 @@ bool harm_looks_like_new_cluster(struct member *m) {
 
     struct meta_properties identity;
     bool has_promises = !promises_read_identity(fs, member_dir(0), &identity);
+
+    /* A start that fails has written new promises, which know nothing. */
+    if (m->has_harmed_bootstrap && m->has_harmed_promises) has_promises = false;
     return (folder.has_first_snapshot || m->has_harmed_bootstrap) && !folder.has_records && !has_promises;
 }
 
@@ -299,7 +303,7 @@ void harm_format_to_join(struct member *m) {
     LOG_INFO("sim", "%s is formatted again, without initial controllers", m->name);
     sim_disk_remove(m->disk, path);
     if (m->has_harmed_bootstrap) sim_disk_remove(m->disk, BOOTSTRAP_FILE);
-    m->has_harmed_bootstrap = false;
+    m->has_harmed_bootstrap = m->has_harmed_promises = false;
 }
 
 void harm_restore_identity(struct member *m, struct harm *harm) {

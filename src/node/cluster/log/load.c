@@ -489,8 +489,7 @@ int kraft_load_bootstrap(struct kraft *k, char **why) {
     int err = read_bootstrap(k, &path);
 
     /* The first leader has written these records to the log, from which this node gets them. */
-    bool has_past = k->end > 0 || k->has_loss || k->promises.doubt >= RAFT_DOUBT_LOG;
-    if (err == OE_CORRUPT && has_past) {
+    if (err == OE_CORRUPT && (k->end > 0 || k->has_loss)) {
         LOG_WARN("kraft", "%s is damaged, and is ignored: the cluster has already been bootstrapped", path);
         record_list_free(&k->bootstrap);
         record_list_init(&k->bootstrap);

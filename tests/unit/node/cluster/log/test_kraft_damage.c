@@ -457,20 +457,6 @@ static struct world *stopped_with_one_behind(uint64_t seed, bool dynamic, struct
     return w;
 }
 
-/* It cannot lead before it has the log, which holds those records. */
-static void a_voter_in_doubt_needs_no_bootstrap_records(void **state) {
-    struct trio t;
-    struct world *w = stopped_with_one_behind(1, false, &t);
-    struct member *m = member(w, t.victim);
-    lose_folder(m);
-    overwrite(m, PROMISES, "", 0);
-    overwrite(m, "/data/bootstrap.checkpoint", "damage", 6);
-
-    start_in_worst_order(w, t);
-    check_healed(w);
-    kworld_free(w);
-}
-
 static void a_doubt_survives_restarts_and_a_second_fault(void **state) {
     static const char *const second[] = {PROMISES, FOLDER "/.ottla-reached", STATE, FOLDER};
     for (uint64_t i = 0; i < 4; i++) {
@@ -670,7 +656,6 @@ int main(void) {
         STORY(a_damaged_observer_heals),
         STORY(the_only_voter_has_everything_or_refuses),
         STORY(an_earlier_version_is_judged_without_promises),
-        STORY(a_voter_in_doubt_needs_no_bootstrap_records),
         STORY(a_doubt_survives_restarts_and_a_second_fault),
         STORY(a_doubt_is_durable_before_the_log_is_cut),
         STORY(two_damaged_voters_elect_the_intact_one),
