@@ -300,7 +300,7 @@ void follow_begin(struct follow *f) {
     if (follows && !err && !f->checks_start && !is_repaired_first) {
         purges_begin_fetching(&f->evidence, p, f->connection->losses);
         find_position(f);
-        p->may_be_proposed |= !log_lacks_files(p->log);
+        p->may_be_proposed |= !log_must_rebuild(p->log);
         /* The previous process may have ended between writing and flushing, and the first fetch says that
          * all of it is here. */
         flushes = await_flush_if_needed(f);

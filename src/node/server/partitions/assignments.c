@@ -75,10 +75,12 @@ static void check_partition(struct assignments *a, const struct topic *t, int32_
     while (p && place < p->replicas_n && p->replicas[place] != a->node->id) place++;
     if (!p || place == p->replicas_n) return;
     struct replica *r = replicas_find_by_id(a->node->partitions->replicas, &t->id, index, &why);
-    const struct uuid *dir = r && !r->moving ? directory_of(a->node, r->log) : NULL;
-    if (dir && r->steps_aside) dir = &directory_lost;
-
     bool has_made_way = uuid_equal(&partition_directories(p)[place], &directory_lost);
+
+    /* During a move the mover names the directory, but not LOST, nor the way back from there. */
+    bool is_ours = r && (!r->moving || r->steps_aside || has_made_way);
+    const struct uuid *dir = is_ours ? directory_of(a->node, r->log) : NULL;
+    if (dir && r->steps_aside) dir = &directory_lost;
     if (r && disk_failover_is_needed(a->node, r, p, has_made_way)) dir = &directory_lost;
     if (dir && !uuid_is_zero(dir) && !uuid_equal(dir, &partition_directories(p)[place]))
         add_assignment(a, t, index, dir);

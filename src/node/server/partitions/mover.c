@@ -205,6 +205,7 @@ static bool known_in(struct mover *m, const struct replica *r, const struct uuid
 static void report_directory(struct mover *m, const struct replica *r, const struct logdir *d) {
     const struct uuid *dir = id_of(m->node, d);
     const struct topic *t;
+    if (r->steps_aside) return; /* the metadata must have it in LOST */
     if (!dir || uuid_is_zero(dir) || known_in(m, r, dir, &t) || !t) return;
     assignments_tell(m->node->partitions->assignments, t, r->index, dir);
 }

@@ -32,7 +32,7 @@ enum copy_answer copies_fetch(struct copies *c, int32_t broker, const struct rep
 
 struct copy_extent {
     int64_t start, high_watermark, bytes;
-    bool is_unchecked; /* replica_has_unchecked_keys */
+    bool is_unchecked; /* log_needs_check */
 };
 /* What the broker's replica has on its disk. COPY_NONE: that broker does not compute digests. */
 enum copy_answer copies_describe(struct copies *c, int32_t broker, const struct replica *p,

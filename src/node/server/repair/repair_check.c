@@ -1,5 +1,5 @@
 /* See repair_check.h. A rebuild discards this replica's records, so another must be able to replace
- * them: to compute its digest, that one has just verified all of its own. */
+ * them: it is in sync, and has just verified all of its own if it computes digests. */
 #include "node/server/repair/repair_check.h"
 
 #include "base/log.h"
@@ -101,7 +101,8 @@ static enum verdict ask_followers(struct replica *p, const struct partition *par
     return SAME_AS_UNCHECKED;
 }
 
-/* A follower takes its leader's word, unless the leader is unchecked. *asked: whose verdict it is. */
+/* A follower takes its leader's word, unless the leader is unchecked and so does not serve. *asked: whose
+ * verdict it is. */
 static enum verdict find_verdict(struct replica *p, const struct partition *partition,
                                  const struct repair_round *round, int32_t *asked) {
     if (partition->leader == NO_LEADER) return NO_VERDICT;
@@ -110,7 +111,10 @@ static enum verdict find_verdict(struct replica *p, const struct partition *part
     bool is_unchecked;
     *asked = partition->leader;
     enum verdict verdict = compare_with(p, partition->leader, round, &is_unchecked);
-    if (!is_unchecked) return verdict;
+    log_lock(p->log);
+    bool serves_unchecked = log_config(p->log)->unclean_leader_election;
+    log_unlock(p->log);
+    if (!is_unchecked || serves_unchecked) return verdict;
     return ask_followers(p, partition, round, verdict == SAME ? partition->leader : -1, asked);
 }
 

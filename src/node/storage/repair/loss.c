@@ -1,6 +1,6 @@
 /* See loss.h. The marker .ottla-lacks says that a log lacks files. The manifest and the write marks repeat
  * that, because the folder may be what is lost. The marker .ottla-gaps says that a log's gaps are no damage,
- * although it is not compacted. */
+ * whatever its policy says. */
 #include "node/storage/repair/loss.h"
 
 #include <stdlib.h>
