@@ -19,6 +19,7 @@
 #include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
 #include "node/storage/rewinds.h"
+#include "node/storage/repair/damage.h"
 #include "sim/cluster.h"
 
 enum { CHUNK = 64 << 10 };
@@ -337,6 +338,8 @@ static void check_log(const struct node_view *l, int t, int32_t index, struct lo
                               l->n->id, watch_topics[t], index, (long long)end, (long long)committed);
     if (mark > p->end) p->end = mark;
     if (damage_remains(l->m, t, index)) return; /* what the repair has written is compared afterwards */
+    /* The same for a disk that has gone back. R-249 promises only that such a log serves nobody meanwhile. */
+    if (log_is_incomplete(log)) return;
     /* Nobody deletes records of the first topic, so a later start is a gap, too. */
     if (!t && has_gap(l, t, index, *compared, log_start_offset(log))) return;
     *compared = watch_skip_remote(p, log, *compared);
