@@ -70,8 +70,9 @@ struct loop {
     struct epoll_event events[EVENTS + YIELDING];
     int event_count, event_at; /* events from the last epoll_wait, and the position among them */
     _Atomic(struct mail *) mailbox;
-    struct mail *taken; /* taken from the mailbox, oldest first */
-    struct relay relay; /* if `shared` */
+    struct mail *taken;                          /* taken from the mailbox, oldest first */
+    struct shortcut *shortcuts, **last_shortcut; /* that have not begun */
+    struct relay relay;                          /* if `shared` */
     bool shared;
     bool is_before_mail; /* this iteration has not taken its mail yet */
     bool is_end_due;     /* a callback has returned since `end` was last called */
@@ -338,7 +339,30 @@ static bool read_mail(struct loop *l) {
     return true;
 }
 
-static bool has_work_left(const struct loop *l) { return l->is_before_mail || l->taken || l->is_end_due; }
+bool loop_has_shortcut(const struct loop *l) { return this_thread.relay == &l->relay; }
+
+void loop_take_shortcut(struct loop *l, struct shortcut *s) {
+    s->next = NULL;
+    *(l->shortcuts ? l->last_shortcut : &l->shortcuts) = s;
+    l->last_shortcut = &s->next;
+}
+
+static bool run_shortcut(struct loop *l) {
+    struct shortcut *s = l->shortcuts;
+    if (!s) return false;
+    l->shortcuts = s->next;
+    if (!s->begin(s, l)) return true;
+
+    uint32_t left = loop_leave(l);
+    s->work(s);
+    loop_return(l, left);
+    s->done.deliver(&s->done);
+    return true;
+}
+
+static bool has_work_left(const struct loop *l) {
+    return l->shortcuts || l->is_before_mail || l->taken || l->is_end_due;
+}
 
 static void call_end(struct loop *l) {
     l->is_end_due = false;
@@ -347,7 +371,7 @@ static void call_end(struct loop *l) {
 }
 
 static void call_next(struct loop *l) {
-    if (handle_event(l) || fire_timer(l) || read_mail(l))
+    if (run_shortcut(l) || handle_event(l) || fire_timer(l) || read_mail(l))
         l->is_end_due = true;
     else
         call_end(l);

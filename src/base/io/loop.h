@@ -37,11 +37,28 @@ struct mail {
     void (*deliver)(struct mail *m);
 };
 
+/* Work that may block, but hardly ever does. Embedded in its owner, which fills in all but `next`. */
+struct shortcut {
+    struct shortcut *next;
+    /* On the loop, just before the work. False: the owner has taken it back, and nothing else is called. */
+    bool (*begin)(struct shortcut *s, struct loop *l);
+    /* The loop may continue on another thread meanwhile, so this must not touch what belongs to it. */
+    void (*work)(struct shortcut *s);
+    /* On the loop, which has just continued on another thread, because the work has taken over limit_ns. */
+    void (*late)(struct shortcut *s);
+    struct mail done; /* delivered after the work */
+    int64_t limit_ns;
+};
+
 struct loop *loop_create(void);
 void loop_destroy(struct loop *l);
 /* Runs until loop_stop(). It may be called again afterwards. */
 void loop_run(struct loop *l);
 void loop_stop(struct loop *l);
+/* Is the loop running on the calling thread, and under a watch? Only then may it take the shortcut. */
+bool loop_has_shortcut(const struct loop *l);
+/* Does the work on the loop's thread as soon as the running callback has returned. */
+void loop_take_shortcut(struct loop *l, struct shortcut *s);
 /* ---- what may take long: base/io/relay.h has the rules ---- */
 /* Lets other threads take turns at the loop. Call this before it runs. `help` must start a thread that calls
  * loop_help. */

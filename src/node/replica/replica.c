@@ -48,6 +48,7 @@ void replica_unref(struct replica *p) {
     offset_times_free(&p->watermark_times);
     free(p->refusal);
     topic_unref(p->later);
+    mutex_destroy(&p->waiters_lock);
     free(p);
 }
 
@@ -92,6 +93,14 @@ void replica_lock_to_read(struct replica *p) {
 
     /* replica_open may write to the log when it begins the role. */
     if (log_is_lent(p->log) && !(p->begun && is_in_epoch(p))) log_await_lender(p->log);
+}
+
+bool replica_try_lock_to_read(struct replica *p) {
+    if (!log_try_lock_to_read(p->log)) return false;
+    if (log_is_open(p->log) && p->begun && is_in_epoch(p)) return true;
+
+    log_unlock(p->log);
+    return false;
 }
 
 int replica_open(struct replica *p, int64_t now_ms) {
@@ -183,37 +192,42 @@ static struct waiter **list_of(struct replica *p, const struct waiter *w) {
 
 void replica_wait(struct replica *p, struct waiter *w) {
     struct waiter **first = list_of(p, w);
-    ASSERT(w->wake && log_is_locked(p->log));
+    ASSERT(w->wake);
+
+    mutex_lock(&p->waiters_lock);
     w->prev = NULL;
     w->next = *first;
     if (w->next) w->next->prev = w;
     *first = w;
+    mutex_unlock(&p->waiters_lock);
 }
 
 void replica_unwait(struct replica *p, struct waiter *w) {
-    if (w->prev)
-        w->prev->next = w->next;
-    else {
-        ASSERT(*list_of(p, w) == w);
-        *list_of(p, w) = w->next;
-    }
+    struct waiter **first = list_of(p, w);
+
+    mutex_lock(&p->waiters_lock);
+    ASSERT(w->prev || *first == w);
+    *(w->prev ? &w->prev->next : first) = w->next;
     if (w->next) w->next->prev = w->prev;
     w->next = w->prev = NULL;
+    mutex_unlock(&p->waiters_lock);
 }
 
-static void wake(struct waiter *first) {
-    for (struct waiter *w = first; w; w = w->next) w->wake(w);
+static void wake(struct replica *p, struct waiter *const *list) {
+    mutex_lock(&p->waiters_lock);
+    for (struct waiter *w = *list; w; w = w->next) w->wake(w);
+    mutex_unlock(&p->waiters_lock);
 }
 
 /* The count comes first, so that a waiter that is woken sees it. */
 static void wake_consumers(struct replica *p) {
     atomic_fetch_add(&p->wakes, 1);
-    wake(p->waiters);
+    wake(p, &p->waiters);
 }
 
 void replica_wake(struct replica *p) {
     wake_consumers(p);
-    wake(p->end_waiters);
+    wake(p, &p->end_waiters);
 }
 
 struct verification_job {
@@ -416,7 +430,7 @@ void replica_advance(struct replica *p) {
     ASSERT(replica_leads(p));
     if (p->leading) leading_appended(p);
     replica_move_mark(p);
-    wake(p->end_waiters);
+    wake(p, &p->end_waiters);
     if (p->leading && !p->watched) laggards_watch(p->all, p);
 }
 

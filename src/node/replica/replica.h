@@ -15,6 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/io/thread.h"
 #include "base/io/worker.h"
 #include "base/metrics/counter.h"
 #include "node/replica/offset_times.h"
@@ -129,6 +130,7 @@ struct replica {
     struct offset_times watermark_times;
     /* since when the high watermark has been behind the log end, by offset_times_now; 0: it is not behind */
     int64_t watermark_held_ms;
+    struct mutex waiters_lock; /* for the next two, so that a loop needs no log's lock to begin a wait */
     struct waiter *waiters, *end_waiters;
     _Atomic uint32_t wakes; /* how often `waiters` were woken, even if there were none; wraps around */
     /* ordered by offset: one for the high watermark, one for this node's disk */
@@ -165,6 +167,11 @@ static inline int32_t replica_led_by(const struct replica *p, int32_t *epoch) {
     return (int32_t)both;
 }
 
+/* Any thread, with or without the log's lock. They never wait for a disk. After replica_unwait has returned,
+ * w is not woken any more. */
+void replica_wait(struct replica *p, struct waiter *w);
+void replica_unwait(struct replica *p, struct waiter *w);
+
 /* ---- the rest: with the log's lock held ---- */
 
 /* Does this node lead the partition? Only then may log_append be called. */
@@ -200,8 +207,6 @@ bool replica_has_unchecked_keys(const struct replica *p);
 /* Some of its log has been repaired: it takes up its role, if it can now, and readers look again. */
 void replica_repaired(struct replica *p, int64_t now_ms);
 
-void replica_wait(struct replica *p, struct waiter *w);
-void replica_unwait(struct replica *p, struct waiter *w);
 /* The log's readable end (high watermark, last stable offset) or its start has moved, the leader has changed,
  * or the replica is gone: wakes all readers. */
 void replica_wake(struct replica *p);

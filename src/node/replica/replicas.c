@@ -215,6 +215,7 @@ static struct replica *new_replica(struct replicas *rs, struct replica_topic *t,
     p->all = rs;
     atomic_fetch_add(&t->refs, 1);
     p->log = log;
+    mutex_init(&p->waiters_lock);
     set_leader(p, -1, -1);
     p->partition_epoch = -1;
     atomic_init(&p->lag, -1);

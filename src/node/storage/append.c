@@ -23,11 +23,13 @@
 
 #include "base/assert.h"
 #include "base/err.h"
+#include "base/io/clock.h"
 #include "base/io/fs/memory_file.h"
 #include "base/mem.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/control.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/directory/logdir_watch.h"
 #include "node/storage/directory/reserve.h"
 #include "node/storage/journal/journal_internal.h"
 #include "node/storage/keys/key_internal.h"
@@ -428,7 +430,9 @@ static int write_batches(struct log *l, int64_t now_ms) {
     struct iovec iov[QUEUE_MAX];
     memcpy(iov, o->queue, (size_t)o->queued * sizeof *iov);
     enum reserve_claim claim = full_disk_set_claim(can_undo ? write_kind_claim(kind) : CLAIM_ALL);
+    int64_t began_ns = clock_mono_ns();
     int err = file_pwritev(s->files->data, iov, o->queued, s->size);
+    logdir_note_write(l->dir, began_ns, o->queued_bytes);
     full_disk_set_claim(claim);
     if (err != OE_NOSPC || !can_undo) return err;
 

@@ -7,11 +7,13 @@
 #include "base/assert.h"
 #include "base/io/clock.h"
 #include "base/io/relay.h"
+#include "base/io/sim/sim_host.h"
 #include "base/io/sim/sim_locks.h"
 #include "node/storage/log_internal.h"
 
 /* A lock that is held for longer is probably held for the disk. */
 enum { BRIEFLY_NS = 200 * 1000 };
+enum { SIM_BUSY_ONE_IN = 32 };
 
 static bool forbids_disk(enum log_hold hold) { return hold == HOLD_PLAIN || hold == HOLD_ADMITS_READERS; }
 
@@ -71,6 +73,13 @@ void log_lock(struct log *l) { lock(l, false); }
 void log_lock_to_read(struct log *l) { lock(l, true); }
 bool log_lock_within(struct log *l, int ms) { return lock_within(l, false, ms); }
 bool log_lock_to_read_within(struct log *l, int ms) { return lock_within(l, true, ms); }
+
+bool log_try_lock_to_read(struct log *l) {
+    if (simulated() && !(sim_draw(sim_running) % SIM_BUSY_ONE_IN)) return false;
+    if (!mutex_trylock(&l->lock) && !mutex_lock_until(&l->lock, clock_mono_ns() + BRIEFLY_NS)) return false;
+    set_hold(l, HOLD_PLAIN);
+    return true;
+}
 
 void log_unlock(struct log *l) {
     set_hold(l, HOLD_NONE);

@@ -31,6 +31,9 @@ struct log;
  * offsets, sizes and epochs, read records, and move the high watermark. It ends with log_unlock. */
 void log_lock_to_read(struct log *l);
 bool log_lock_to_read_within(struct log *l, int ms);
+/* The only way in which a loop locks a log. False: its holder is busy for long, so a job has to wait for
+ * it. */
+bool log_try_lock_to_read(struct log *l);
 /* Does the caller have the lock only on loan? [locked] */
 bool log_is_lent(const struct log *l);
 /* Waits until the caller has the lock as from log_lock. The log may change meanwhile. [locked] */

@@ -83,6 +83,8 @@
 #include "node/storage/directory/logdir.h"
 
 enum { WORKERS = 8, READERS = 8, SESSION_ITEMS = 1 << 20, SESSION_EVICTION_MS = 120000 };
+/* Of each log directory. They start on demand, and each waits for one call of a slow disk. */
+enum { DISK_WORKERS = 256 };
 
 /* Other selectors are classes that only a JVM has, and the configuration has warned of them. */
 static bool is_rack_aware(const struct config *c) {
@@ -125,6 +127,7 @@ static void create_parts(struct node *n) {
                         machine_memory());
 
     n->workers = workers_create(WORKERS);
+    n->disk_workers = workers_create(DISK_WORKERS);
     network->readers = workers_create(READERS);
     network->handshake_workers = workers_create_quiet(machine_cores());
 

@@ -63,6 +63,7 @@
 /* The parts that go before the logs are closed. After a failed start, some of them do not exist. */
 static void destroy_active_parts(struct node *n) {
     remote_reader_stop(n->partitions->remote);
+    if (n->disk_workers) workers_destroy(n->disk_workers);
     if (n->network->handshake_workers) workers_destroy(n->network->handshake_workers);
     if (n->network->readers) workers_destroy(n->network->readers);
     if (n->workers) workers_destroy(n->workers);
@@ -226,6 +227,10 @@ void node_stop(struct node *n) {
 
     if (n->coordinators) coordinators_end(n->coordinators);
     shares_settle(n->shares);
+    deliver_last_mail(n);
+
+    workers_destroy(n->disk_workers); /* first, because their jobs need the others */
+    n->disk_workers = NULL;
     deliver_last_mail(n);
 
     workers_destroy(n->network->handshake_workers);

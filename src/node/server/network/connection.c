@@ -385,7 +385,7 @@ static void run_requests(struct connection *c) {
     int budget = REQUESTS_AT_ONCE;
     c->held = c->whole_waits = c->has_more = false;
 
-    while (c->in && !c->closing && !c->out.first && !c->throttled && !c->moves_to) {
+    while (c->in && !c->paused && !c->closing && !c->out.first && !c->throttled && !c->moves_to) {
         struct inbuf *b = c->in;
         size_t have = b->to - b->from;
         if (have < LENGTH_BYTES) return;
@@ -561,15 +561,29 @@ bool connection_move(struct connection *c, struct net *to) {
 
 /* ---- bursts ---- */
 
-void connection_enter(struct connection *c) {
+static void begin_work(struct connection *c) {
     struct burst *b = burst_here();
-    ASSERT(!c->busy);
-
     c->within = b->connection;
     b->connection = c;
+    c->entered_ns = c->net->balance.times_connections ? clock_mono_ns() : 0;
+}
+
+void connection_enter(struct connection *c) {
+    ASSERT(!c->busy);
     c->busy = true;
     c->again = false;
-    c->entered_ns = c->net->balance.times_connections ? clock_mono_ns() : 0;
+    begin_work(c);
+}
+
+void connection_pause(struct connection *c) {
+    ASSERT(!c->paused);
+    c->paused = c->busy = true;
+}
+
+void connection_resume(struct connection *c) {
+    ASSERT(c->paused && c->busy);
+    c->paused = false;
+    begin_work(c);
 }
 
 void connection_leave(struct connection *c) {
@@ -577,8 +591,10 @@ void connection_leave(struct connection *c) {
     ASSERT(c->busy && b->connection == c);
 
     b->connection = c->within;
-    c->busy = false;
     if (c->entered_ns) c->busy_ns += clock_mono_ns() - c->entered_ns;
+    if (c->paused) return;
+
+    c->busy = false;
     if (c->turn_used && !c->first) end_turn(c);
 
     /* What was put off while it was entered. */

@@ -45,6 +45,7 @@ struct connection {
     struct outbox out; /* answers that the socket did not accept yet */
     bool closing;      /* the thread that entered closes it */
     bool busy;         /* entered: see connection_enter */
+    bool paused;       /* it stays entered for a job: see connection_pause */
     bool again;        /* since then another thread had an answer for it, or memory */
     bool input_ended;  /* the client has stopped sending, and all its bytes have been read */
     bool unreachable;  /* the client receives nothing any more: answers are dropped */
@@ -139,11 +140,16 @@ void connection_turn_over(struct connection *c);
 /* A request of this connection is done. Sends the answers whose turn it is, unless the connection is entered:
  * then that happens when it is left. */
 void connection_answer(struct connection *c);
-/* Call these around code that may leave the loop (base/io/relay.h) and then continues to use the connection
- * or one of its requests. Meanwhile other callbacks only leave a mark. connection_leave acts on it, and may
- * close the connection or hand it to another loop. */
+/* Call these around code that may finish a request, and then continues to use the connection or a request of
+ * it. Meanwhile other calls only leave a mark. connection_leave acts on it, and may close the connection or
+ * hand it to another loop. */
 void connection_enter(struct connection *c);
 void connection_leave(struct connection *c);
+/* A job is about to use the connection's buffer, its socket or its requests. So the connection stays entered
+ * beyond its connection_leave, and is neither read nor freed. It need not be entered yet. When the job is
+ * done, connection_resume takes the place of connection_enter. */
+void connection_pause(struct connection *c);
+void connection_resume(struct connection *c);
 /* What it sends has come from the disk. */
 void connection_go_on(struct connection *c);
 

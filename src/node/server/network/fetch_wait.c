@@ -3,11 +3,8 @@
  *     IDLE → SIGNALLED (its letter is on the way) → CHECKING → IDLE
  *                                                   CHECKING → SIGNALLED_AGAIN → CHECKING
  *
- * `check` may leave the loop (base/io/relay.h), so its connection is entered, and a signal meanwhile only
- * marks the wait.
- *
- * A wait is freed when it has ended, is registered with no replica, and is IDLE. When the client has gone, a
- * worker unregisters the wait, so that closing a connection never waits for a log's lock. */
+ * A signal during `check`, or while the wait is suspended for a job, only marks the wait. A wait is freed when
+ * it has ended and is IDLE. */
 #include "node/server/network/fetch_wait.h"
 
 #include <stdatomic.h>
@@ -16,16 +13,12 @@
 #include "base/assert.h"
 #include "base/container_of.h"
 #include "base/io/loop.h"
-#include "base/io/worker.h"
 #include "base/mem.h"
 #include "node/replica/replica.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
 #include "node/server/network/request.h"
-#include "node/server/node.h"
-#include "node/storage/log.h"
-#include "node/storage/log_lock.h"
 
 struct fetch_waiter {
     struct waiter in_replica;
@@ -43,9 +36,8 @@ struct fetch_wait {
     int64_t until; /* when the timer is due; monotonic ms */
     struct mail mail;
     _Atomic int state;
-    bool expired;    /* its time is over */
-    bool registered; /* with its replicas */
-    struct job job;  /* unregisters it */
+    bool expired;   /* its time is over */
+    bool suspended; /* it stays CHECKING until fetch_wait_resume */
     enum measured_wait kind;
     int n, others_n;
     struct fetch_waiter waiters[];
@@ -84,7 +76,7 @@ static void on_append(struct waiter *in_replica) { /* any thread, log lock held 
 
 /* The references last until here: a `check` that ends the wait still uses the replicas for its response. */
 static void free_if_unused(struct fetch_wait *w) {
-    if (w->request || w->registered || atomic_load(&w->state) != IDLE) return;
+    if (w->request || atomic_load(&w->state) != IDLE) return;
 
     for (int i = 0; i < w->n; i++) replica_unref(w->waiters[i].replica);
     free(w);
@@ -102,10 +94,21 @@ static void on_mail(struct mail *m) {
         atomic_store(&w->state, CHECKING);
         if (w->request) w->check(w->request, w->expired);
         expected = CHECKING;
-    } while (!atomic_compare_exchange_strong(&w->state, &expected, IDLE));
+    } while (!w->suspended && !atomic_compare_exchange_strong(&w->state, &expected, IDLE));
 
     free_if_unused(w);
     if (c) connection_leave(c);
+}
+
+void fetch_wait_suspend(struct fetch_wait *w) {
+    ASSERT(w->request && !w->suspended && atomic_load(&w->state) >= CHECKING);
+    w->suspended = true;
+}
+
+void fetch_wait_resume(struct fetch_wait *w) {
+    ASSERT(w->request && w->suspended);
+    w->suspended = false;
+    if (atomic_exchange(&w->state, IDLE) == SIGNALLED_AGAIN) fetch_wait_signal(w);
 }
 
 static void on_timer(struct timer *t) {
@@ -136,18 +139,13 @@ struct fetch_wait *fetch_wait_begin(struct request *r, struct replica **replicas
     atomic_init(&w->state, SIGNALLED); /* its first letter is sent below */
     count_waiting(w, 1);
 
-    uint32_t left = n ? loop_leave(w->net->loop) : 0; /* a write that hangs holds its log's lock */
     for (int i = 0; i < n; i++) {
         struct fetch_waiter *f = &w->waiters[i];
         *f = (struct fetch_waiter){.in_replica = {.wake = on_append, .at_end = at_end},
                                    .owner = w,
                                    .replica = replica_ref(replicas[i])};
-        log_lock_to_read(replicas[i]->log);
         replica_wait(replicas[i], &f->in_replica);
-        log_unlock(replicas[i]->log);
     }
-    if (n) loop_return(w->net->loop, left);
-    w->registered = n > 0;
 
     if (r->conn) r->conn->fetch_wait = w;
     fetch_wait_until(w, until);
@@ -167,47 +165,14 @@ void fetch_wait_limit(struct connection *c, int64_t until) {
     if (c->fetch_wait && until < c->fetch_wait->until) fetch_wait_until(c->fetch_wait, until);
 }
 
-static void unregister(struct fetch_wait *w) {
-    for (int i = 0; i < w->n; i++) {
-        struct replica *p = w->waiters[i].replica;
-        log_lock_to_read(p->log);
-        replica_unwait(p, &w->waiters[i].in_replica);
-        log_unlock(p->log);
-    }
-}
-
-static void unregister_on_worker(struct job *j) { unregister(container_of(j, struct fetch_wait, job)); }
-
-static void on_unregistered(struct mail *m) {
-    struct fetch_wait *w = container_of(m, struct fetch_wait, job.mail);
-    w->registered = false;
-    free_if_unused(w);
-}
-
 void fetch_wait_end(struct fetch_wait *w) {
-    ASSERT(w->request);
-    bool client_gone = w->request->orphan;
+    ASSERT(w->request && !w->suspended);
 
     loop_timer_cancel(w->net->loop, &w->timer);
     count_waiting(w, -1);
     if (w->request->conn) w->request->conn->fetch_wait = NULL;
     w->request = NULL;
 
-    /* The loop must not be left while a connection is being closed, so a worker takes the locks. */
-    if (client_gone && w->registered && w->net->node->workers) {
-        w->job = (struct job){.work = unregister_on_worker,
-                              .reply_to = w->net->loop,
-                              .mail.deliver = on_unregistered,
-                              .lane = w->net->node};
-        workers_submit(w->net->node->workers, &w->job);
-        return;
-    }
-
-    if (w->registered) {
-        uint32_t left = loop_leave(w->net->loop);
-        unregister(w);
-        loop_return(w->net->loop, left);
-    }
-    w->registered = false;
+    for (int i = 0; i < w->n; i++) replica_unwait(w->waiters[i].replica, &w->waiters[i].in_replica);
     free_if_unused(w);
 }

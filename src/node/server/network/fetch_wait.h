@@ -2,9 +2,7 @@
  *
  * The request's network loop owns it. Threads that append only mark it (with a replica's log lock held) and
  * send it to its loop. At the end of a burst the loop calls `check`, which decides: call fetch_wait_end() and
- * answer, or keep waiting.
- *
- * All but the signal may leave the loop (base/io/relay.h), with the request's connection entered. */
+ * answer, or keep waiting. */
 #ifndef OTTLA_NODE_SERVER_NETWORK_FETCH_WAIT_H
 #define OTTLA_NODE_SERVER_NETWORK_FETCH_WAIT_H
 
@@ -30,6 +28,10 @@ void fetch_wait_count_others(struct fetch_wait *w, int n);
 void fetch_wait_until(struct fetch_wait *w, int64_t until);
 /* The client may be gone: no fetch of the connection waits beyond `until` (monotonic ms), now or later. */
 void fetch_wait_limit(struct connection *c, int64_t until);
+/* Within `check`, which has begun a job: `check` is not called until the job's end has resumed the wait. Only
+ * then may it be ended. A signal or the time limit in between is not lost. */
+void fetch_wait_suspend(struct fetch_wait *w);
+void fetch_wait_resume(struct fetch_wait *w);
 /* Ends the waiting and frees it. Within `check`, the replicas stay alive until that returns. */
 void fetch_wait_end(struct fetch_wait *w);
 

@@ -308,12 +308,20 @@ struct net *net_create(struct node *node, int index) {
     return n;
 }
 
+/* One that is paused closes when its job is done. */
+static void close_connections(struct net *n) {
+    for (struct connection *c = n->oldest, *next; c; c = next) {
+        next = c->newer;
+        connection_close(c, NULL);
+    }
+}
+
 static void *run(void *arg) {
     struct net *n = arg;
     this_thread.own = &n->first;
     sharded_lock_choose((unsigned)n->index);
     loop_run(n->loop);
-    while (n->oldest) connection_close(n->oldest, NULL);
+    close_connections(n);
     return NULL;
 }
 
@@ -330,7 +338,7 @@ void net_join(struct net *n) { thread_join(&n->thread); }
 bool net_settle(struct net *n) {
     this_thread.own = &n->first;
     bool any = loop_deliver(n->loop);
-    while (n->oldest) connection_close(n->oldest, NULL);
+    close_connections(n);
     net_burst_end(n);
     this_thread.own = NULL;
     return any;

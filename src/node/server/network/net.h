@@ -29,7 +29,7 @@ enum { POOLED_BUFFERS = 8, POOLED_REQUESTS = 64 };
 
 /* The working state of a thread that runs a network loop. */
 struct burst {
-    struct net *net;
+    struct net *net;               /* NULL: it is a job's (request_run_job), which has only the codec */
     struct connection *connection; /* that is entered (connection_enter) */
     struct appender appender;      /* the batches that were produced */
     struct writer out;             /* the answers */

@@ -2,12 +2,15 @@
  * the request is marked as done, and its connection sends it when all earlier ones are done. */
 #include "node/server/network/request.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/container_of.h"
 #include "base/io/relay.h"
 #include "base/log.h"
+#include "base/mem.h"
+#include "kafka/record/compress.h"
 #include "node/server/network/accept/acceptor.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/measure.h"
@@ -21,6 +24,7 @@
 #include "node/server/node.h"
 #include "node/server/observe/clients/complaints.h"
 #include "node/server/observe/clients/experience.h"
+#include "node/server/partitions/disk_jobs.h"
 
 enum { LARGE_REQUEST = 64 << 10 }; /* bytes of its arena once it is decoded: thousands of partitions */
 enum { KEPT_BACK = 64 << 10 };     /* bytes of the arena's limit that are reserved for request_alloc */
@@ -122,6 +126,42 @@ void request_run(struct request *r, void *body) {
 void request_run_alone(struct request *r) {
     ASSERT(!r->done);
     if (r->conn) r->conn->alone = r;
+}
+
+struct request_job {
+    struct disk_job job; /* first */
+    struct request *request;
+    struct connection *paused; /* NULL: the client had gone */
+    void (*work)(struct request *r), (*then)(struct request *r);
+};
+
+static void run_job(struct disk_job *j) {
+    const struct request_job *job = (struct request_job *)j;
+    struct burst own = {.codec = codec_create()}, *before = burst_here();
+
+    this_thread.own = &own;
+    job->work(job->request);
+    this_thread.own = before;
+    codec_destroy(own.codec);
+}
+
+static void on_job_done(struct disk_job *j) {
+    struct request_job job = *(struct request_job *)j;
+    free(j);
+
+    if (job.paused) connection_resume(job.paused);
+    job.then(job.request);
+    if (job.paused) connection_leave(job.paused);
+}
+
+void request_run_job(struct request *r, const void *lane, void (*work)(struct request *r),
+                     void (*then)(struct request *r)) {
+    struct request_job *job = xmalloc(sizeof *job);
+    struct connection *c = r->sender ? r->sender->envelope->conn : r->conn;
+    *job = (struct request_job){{.work = run_job, .done = on_job_done}, r, c, work, then};
+
+    if (c) connection_pause(c);
+    disk_job_submit(r->node, r->net->loop, &job->job, lane ?: r->handler);
 }
 
 static void on_resumed(struct mail *m) {

@@ -199,6 +199,12 @@ void request_reject(struct request *r, int16_t error, const char *message);
 /* For a handler of an API_PIPELINED API, before it returns: no later request of the connection begins before
  * this one is answered, because it could overtake this one. */
 void request_run_alone(struct request *r);
+/* Loop thread, for an API that is not API_PIPELINED. Runs work(r) as a job (partitions/disk_jobs.h), because
+ * it may wait for a disk or takes long, and afterwards then(r) on the loop. Meanwhile the request belongs to
+ * the job, and r->conn does not change. Replicas must be looked up before, and held. `work` may use
+ * burst_here()->codec, and must not finish the request. lane NULL: that of its API. */
+void request_run_job(struct request *r, const void *lane, void (*work)(struct request *r),
+                     void (*then)(struct request *r));
 /* Any thread: runs fn(r) on the request's loop. */
 void request_resume(struct request *r, void (*fn)(struct request *r));
 /* The same for many requests that end at one moment, when a high watermark moves: the answers of a connection

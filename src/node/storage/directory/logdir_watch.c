@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "base/io/clock.h"
 #include "base/io/fs/full_disk.h"
 #include "base/io/fs/space.h"
 #include "base/io/pages.h"
@@ -54,6 +55,28 @@ void logdir_probe(struct logdir *d) {
     /* Some disks hang only for writes. An idle directory is not written to find that out. */
     if (reserve_was_written(d) || logdir_hangs(d)) overwrite_a_block(d);
     full_disk_set_claim(claim);
+}
+
+/* ---- is it quick? ---- */
+
+enum {
+    SLOW_WRITE_NS = 1000 * 1000,
+    COPY_NS_PER_BYTE = 2,
+    CALM_NS = 50 * 1000 * 1000, /* stalls come in crowds */
+};
+
+bool logdir_is_quick(const struct logdir *d) {
+    return !atomic_load_explicit(&d->stalled_ns, memory_order_relaxed) && !logdir_hangs(d);
+}
+
+void logdir_note_stall(struct logdir *d) { d->stalled_ns = clock_mono_ns() ?: 1; }
+
+void logdir_note_write(struct logdir *d, int64_t began_ns, int64_t bytes) {
+    int64_t stalled_ns = atomic_load_explicit(&d->stalled_ns, memory_order_relaxed);
+    if (clock_mono_ns() - began_ns > SLOW_WRITE_NS + bytes * COPY_NS_PER_BYTE)
+        logdir_note_stall(d);
+    else if (stalled_ns && began_ns - stalled_ns > CALM_NS)
+        atomic_compare_exchange_strong(&d->stalled_ns, &stalled_ns, 0);
 }
 
 /* ---- is there room? ---- */

@@ -17,4 +17,11 @@ int64_t logdir_writes_completed(const struct logdir *d);
 bool logdir_hangs(const struct logdir *d);
 void logdir_set_hangs(struct logdir *d, bool hangs);
 
+/* Have its writes been quick? After a stall that takes a quick write, and a while without a slow one. */
+bool logdir_is_quick(const struct logdir *d);
+/* A write of so many bytes to the page cache has ended. began_ns: by clock_mono_ns. */
+void logdir_note_write(struct logdir *d, int64_t began_ns, int64_t bytes);
+/* A write is overdue. */
+void logdir_note_stall(struct logdir *d);
+
 #endif

@@ -178,7 +178,7 @@ static struct authorizer *newest(struct access *a, uint64_t *version) {
 /* This thread's; NULL: it runs no network loop. */
 static struct access_cache *cache_here(struct access *a) {
     struct burst *b = burst_here();
-    if (!b) return NULL;
+    if (!b || !b->net) return NULL;
     struct access_cache *c = b->allowed;
     if (!c) {
         c = b->allowed = xcalloc(1, sizeof *c);
