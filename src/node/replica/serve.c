@@ -106,7 +106,7 @@ static int read_records(struct replica *p, const struct serve_request *q, struct
     int64_t offset = q->from.offset, end = log_end_offset(p->log);
     if (q->caller_verifies) {
         int err = log_read_verified(p->log, offset, q->max_bytes, end, q->min_one, NULL, &a->slice);
-        a->unverified = err == OE_UNVERIFIED;
+        a->unverified = err == OE_UNVERIFIED || (err == OE_AGAIN && this_thread.hurries);
         if (!err || a->unverified) return 0;
     }
     return replica_read(p, offset, q->max_bytes, end, q->min_one, NULL, &a->slice);

@@ -447,6 +447,10 @@ int log_verification_begin(struct log *l, int64_t producer_id, int16_t epoch, in
     return ok ? 0 : OE_INVALID;
 }
 
+bool log_is_in_txn(const struct log *l, int64_t producer_id, int16_t epoch) {
+    return l->open && producers_in_txn(&l->open->producers, producer_id, epoch);
+}
+
 int64_t log_producer_count(const struct log *l) {
     return l->open ? (int64_t)l->open->producers.map.count : 0;
 }

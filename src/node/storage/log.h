@@ -263,5 +263,7 @@ bool log_knows_producer(const struct log *l, int64_t producer_id);
  * the epoch is older than the log's, or the error of opening the log. */
 int log_verification_begin(struct log *l, int64_t producer_id, int16_t epoch, int32_t sequence, bool bumps,
                            int64_t now_ms, uint64_t *guard);
+/* Has the producer a transaction open in this epoch? False if the log is closed. [locked] */
+bool log_is_in_txn(const struct log *l, int64_t producer_id, int16_t epoch);
 
 #endif

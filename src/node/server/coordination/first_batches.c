@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "kafka/record/batch.h"
+#include "node/replica/read_lock.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
-#include "node/server/network/appender.h"
 #include "node/server/network/net.h"
 #include "node/server/network/request.h"
 #include "node/storage/log.h"
@@ -26,60 +26,86 @@ static struct kstr name_of(const struct replica *p) {
     return (struct kstr){p->topic->name, p->topic->name_len};
 }
 
-/* Must the coordinator be asked, with which guard? With the log's lock held. */
-static int begin(const struct first_batches *f, struct replica *p, const uint8_t *batch, int64_t now,
-                 uint64_t *guard) {
-    if (!replica_leads(p)) return 0; /* the append says so */
-    return log_verification_begin(p->log, batch_producer_id(batch), batch_producer_epoch(batch),
-                                  batch_base_sequence(batch), f->call.kind == VERIFY_ADD, now, guard);
+/* Otherwise the markers of one producer could decide the records of another. R-409 */
+static bool doubts_owner(const struct first_batches *f, const struct replica *p, const uint8_t *batch) {
+    return log_doubts_txn_owner(p->log, batch_producer_id(batch), f->call.add.id);
 }
 
-static int begin_first(const struct first_batches *f, struct replica *p, const uint8_t *batch,
-                       uint64_t *guard, bool *waits) {
-    struct loop *loop = f->call.request->net->loop;
-    appender_flush(&burst_here()->appender); /* what came before it may have begun the transaction */
-    uint32_t left = loop_leave(loop);
-    log_lock(p->log);
-    if (replica_leads(p)) replica_open(p, loop_wall(loop));
-    int err = begin(f, p, batch, loop_wall(loop), guard);
+/* False: it has not, or the loop cannot tell. */
+static bool transaction_has_begun(const struct first_batches *f, struct replica *p, const uint8_t *batch) {
+    if (!replica_try_lock_to_read(p)) return false;
 
-    /* Otherwise the markers of one producer could decide the records of another. R-409 */
-    *waits = *guard ||
-             (replica_leads(p) && log_doubts_txn_owner(p->log, batch_producer_id(batch), f->call.add.id));
+    bool has_begun = log_is_in_txn(p->log, batch_producer_id(batch), batch_producer_epoch(batch)) &&
+                     !doubts_owner(f, p, batch);
     log_unlock(p->log);
-    loop_return(loop, left);
-    return err;
+    return has_begun;
+}
+
+/* A request may name a partition twice. */
+static bool holds_batch_of(const struct first_batches *f, const struct replica *p) {
+    const struct first_batch *b = f->first;
+    while (b && b->replica != p) b = b->next;
+    return b != NULL;
+}
+
+/* With the log's lock. If the replica does not lead, the append says so. */
+static int take_guard(struct first_batch *b) {
+    const struct verification_call *call = &b->all->call;
+    if (!replica_leads(b->replica)) return 0;
+
+    return log_verification_begin(b->replica->log, batch_producer_id(b->bytes),
+                                  batch_producer_epoch(b->bytes), batch_base_sequence(b->bytes),
+                                  call->kind == VERIFY_ADD, loop_wall(call->request->net->loop), &b->guard);
+}
+
+static bool take_first_guard(struct append_task *t, struct codec *codec) {
+    struct first_batch *b = (struct first_batch *)t;
+    b->err = take_guard(b);
+    b->needs_answer =
+        !b->err && replica_leads(b->replica) && (b->guard || doubts_owner(b->all, b->replica, b->bytes));
+    return false;
 }
 
 int first_batches_hold(struct first_batches *f, struct replica *p, const uint8_t *batch, size_t n,
-                       void *owner) {
-    uint64_t guard = 0;
-    bool waits;
+                       void *owner, struct appender *tasks) {
     if (!f->verify && f->call.kind != VERIFY_ADD) return 0;
-    int err = begin_first(f, p, batch, &guard, &waits);
-    if (err || !waits) return err;
+    if (transaction_has_begun(f, p, batch) && !holds_batch_of(f, p)) return 0;
+
     struct first_batch *b = malloc(sizeof *b + n);
     if (!b) return OE_NOMEM;
-    *b = (struct first_batch){.replica = replica_ref(p), .owner = owner, .guard = guard, .n = n};
+    *b = (struct first_batch){.task = {.replica = p, .append = take_first_guard},
+                              .all = f,
+                              .replica = replica_ref(p),
+                              .owner = owner,
+                              .n = n};
     memcpy(b->bytes, batch, n);
     *f->last = b;
     f->last = &b->next;
-    verification_add(&f->call, name_of(p), p->index);
+    appender_add(tasks, &b->task);
     return OE_AGAIN;
 }
 
-/* What goes wrong here the append says. */
-static void begin_again(struct verification_call *c) {
-    const struct first_batches *f = c->owner;
-    struct loop *loop = c->request->net->loop;
-    int64_t now = loop_wall(loop);
-    uint32_t left = loop_leave(loop);
+/* What goes wrong here, the append says. */
+static bool renew_guard(struct append_task *t, struct codec *codec) {
+    take_guard((struct first_batch *)t);
+    return false;
+}
+
+static void on_guards_renewed(struct append_task *t) {
+    verification_repeat(&container_of(t, struct first_batches, barrier)->call);
+}
+
+static void renew_guards(struct verification_call *c) {
+    struct first_batches *f = c->owner;
+    struct appender tasks = {0};
     for (struct first_batch *b = f->first; b; b = b->next) {
-        log_lock(b->replica->log);
-        begin(f, b->replica, b->bytes, now, &b->guard);
-        log_unlock(b->replica->log);
+        b->task.append = renew_guard;
+        if (b->needs_answer) appender_add(&tasks, &b->task);
     }
-    loop_return(loop, left);
+
+    f->barrier = (struct append_task){.done = on_guards_renewed};
+    appender_add(&tasks, &f->barrier);
+    appender_flush(&tasks, c->request->net, NULL);
 }
 
 static void on_verified(struct verification_call *c) {
@@ -88,7 +114,12 @@ static void on_verified(struct verification_call *c) {
 }
 
 void first_batches_ask(struct first_batches *f, void (*verified)(struct first_batches *f)) {
-    ASSERT(!burst_here()->appender.first); /* an append would use the arena together with the coordinator */
+    for (const struct first_batch *b = f->first; b; b = b->next)
+        if (b->needs_answer) verification_add(&f->call, name_of(b->replica), b->replica->index);
+    if (txn_partitions_empty(&f->call.partitions)) {
+        verified(f);
+        return;
+    }
 
     struct request *r = f->call.request;
     struct kstr *id = &f->call.add.id; /* it points into the connection's buffer */
@@ -97,12 +128,12 @@ void first_batches_ask(struct first_batches *f, void (*verified)(struct first_ba
     id->s = copy;
     f->verified = verified;
     f->call.owner = f;
-    f->call.again = begin_again;
-    request_run_alone(r);
+    f->call.again = renew_guards;
     verification_send(&f->call, on_verified);
 }
 
 int16_t first_batches_error(const struct first_batches *f, const struct first_batch *b) {
+    if (!b->needs_answer) return 0;
     return verification_error(&f->call, name_of(b->replica), b->replica->index);
 }
 

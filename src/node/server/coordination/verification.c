@@ -50,6 +50,9 @@ static void on_again(struct timer *t) {
     struct verification_call *c = container_of(t, struct verification_call, timer);
     end_waiting(c);
     c->again(c);
+}
+
+void verification_repeat(struct verification_call *c) {
     c->op.answered = false;
     send(c);
 }

@@ -29,7 +29,7 @@ struct verification_call {
     void (*done)(struct verification_call *c);
     /* Set by the owner: called before the coordinator is asked again. A marker of the last transaction may
      * have arrived in the meantime and ended what log_verification_begin began, so the owner begins that
-     * again. */
+     * again, and then calls verification_repeat. */
     void (*again)(struct verification_call *c);
     void *owner;
     /* private */
@@ -46,6 +46,7 @@ void verification_add(struct verification_call *c, struct kstr topic, int32_t pa
 /* `done` runs on the request's loop. There verification_error() returns the outcome for each partition; then
  * call verification_free(). */
 void verification_send(struct verification_call *c, void (*done)(struct verification_call *c));
+void verification_repeat(struct verification_call *c);
 /* 0, or the coordinator's error in the form that the producer may get. */
 int16_t verification_error(const struct verification_call *c, struct kstr topic, int32_t partition);
 void verification_free(struct verification_call *c);

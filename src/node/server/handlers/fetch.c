@@ -10,7 +10,7 @@
  * States: read → enough data, an error, or no time to wait: answered; otherwise waiting → (an append, a
  * deletion, the time limit) → read. Each time, all parts are read again: the data that was not enough is
  * a prefix of what is there now. Slices hold references to their files, which are given back if the read does
- * not lead to an answer. A consumer's first read takes only what is in the page cache and verified. If it
+ * not lead to an answer. The loop reads only what is in the page cache and verified. If the fetch
  * needs more, a worker reads. Records in remote storage are read only from the remote reader's cache, and the
  * fetch waits for them as for an append.
  *
@@ -27,7 +27,6 @@
 #include "api/fetch.h"
 #include "base/assert.h"
 #include "base/container_of.h"
-#include "base/io/relay.h"
 #include "base/mem.h"
 #include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
@@ -77,6 +76,7 @@ struct fetch {
     int32_t min_bytes;
     bool by_id;
     bool unauthorized; /* it claims to be a broker, without the right to */
+    bool expired;      /* its wait was over when the worker began */
     bool gone;         /* the client has left while a worker reads */
     int disks;         /* that workers have waited for */
     int64_t began, deadline;
@@ -146,23 +146,6 @@ static void end_context(struct fetch *f) {
     if (f->watch) fetch_watch_end(f->watch, r->conn ? &r->conn->fetch_watch : NULL);
     f->watch = NULL;
     fetch_context_end(r->node->partitions->fetch_sessions, &f->context);
-}
-
-/* ---- reading ---- */
-
-/* Leaves the loop meanwhile. hurries: reads only from the page cache, and sets read.cold if that is not
- * enough. */
-static void read_on_loop(struct fetch *f, bool hurries) {
-    struct loop *loop = f->request->net->loop;
-
-    uint32_t left = loop_leave(loop);
-    if (f->read.parts_n >= MANY_PARTITIONS) relay_hand_over();
-    this_thread.hurries = hurries;
-    fetch_read(&f->read);
-    this_thread.hurries = false;
-    loop_return(loop, left);
-
-    f->read.heard |= !f->read.cold;
 }
 
 /* ---- answering ---- */
@@ -486,6 +469,8 @@ static bool may_have_news(const struct fetch *f) {
     return f->watch || f->read.replica_id != CONSUMER || !fetch_read_is_still_at_end(&f->read);
 }
 
+static void read_and_continue(struct fetch *f);
+
 static void on_signal(struct request *r, bool expired) {
     struct fetch *f = r->state;
     if (!expired && !may_have_news(f)) return;
@@ -493,11 +478,15 @@ static void on_signal(struct request *r, bool expired) {
         fail_for_memory(f);
         return;
     }
-    read_on_loop(f, false); /* it has read before, so the disk is hardly needed */
 
+    f->expired = expired;
+    read_and_continue(f);
+}
+
+static void answer_or_keep_waiting(struct fetch *f) {
     int64_t until = wait_until(f);
     bool moved = until != f->waits_until;
-    if (moved) expired = until <= loop_now(r->net->loop);
+    bool expired = moved ? until <= loop_now(f->request->net->loop) : f->expired;
     if (expired || has_enough(f)) {
         finish_fetch(f);
         return;
@@ -531,7 +520,14 @@ static void wait_for_records(struct fetch *f) {
     fetch_watch_wait(f->watch, f->wait);
 }
 
+/* All parts have been read. */
 static void answer_or_wait(struct fetch *f) {
+    f->read.heard = true;
+    if (f->wait) {
+        answer_or_keep_waiting(f);
+        return;
+    }
+
     f->waits_until = wait_until(f);
     if (has_enough(f) || f->waits_until <= f->began || !f->readable_n)
         finish_fetch(f);
@@ -539,15 +535,13 @@ static void answer_or_wait(struct fetch *f) {
         wait_for_records(f);
 }
 
-/* ---- from the disk ---- */
+/* ---- reading ---- */
 
 static void read_on_worker(struct job *j) {
     struct fetch *f = container_of(j, struct fetch, job);
     f->read.waits_for = f->disks++ < MOST_DISKS ? j->lane : NULL;
-    f->read.on_worker = true;
     fetch_read(&f->read);
-    f->read.on_worker = false;
-    f->read.heard |= !f->read.cold;
+    f->read.waits_for = NULL;
 }
 
 static void submit_read(struct fetch *f);
@@ -561,7 +555,8 @@ static void on_worker_done(struct mail *m) {
         return;
     }
 
-    f->request->cancel = NULL;
+    f->request->cancel = f->wait ? on_cancel : NULL;
+    if (f->wait) fetch_wait_resume(f->wait);
     if (c) connection_enter(c);
     if (f->gone)
         on_cancel(f->request);
@@ -592,7 +587,32 @@ static void hand_to_worker(struct fetch *f) {
     for (int32_t i = 0; i < f->read.parts_n; i++)
         if (f->read.parts[i].replica) *last++ = replica_ref(f->read.parts[i].replica);
     r->cancel = on_cancel_during_read;
+    if (f->wait) fetch_wait_suspend(f->wait);
+    f->disks = 0;
     submit_read(f);
+}
+
+/* The directory of any part; NULL: none has a replica. */
+static const struct logdir *any_directory(const struct fetch_read *read) {
+    for (int32_t i = 0; i < read->parts_n; i++)
+        if (read->parts[i].replica) return log_dir(read->parts[i].replica->log);
+    return NULL;
+}
+
+/* The loop reads what the page cache has, from logs that it can lock at once. A worker reads the rest. */
+static void read_and_continue(struct fetch *f) {
+    bool is_for_worker = f->read.parts_n >= MANY_PARTITIONS || f->read.replica_id >= 0;
+    f->read.cold = is_for_worker ? any_directory(&f->read) : NULL;
+    if (!f->read.cold) {
+        this_thread.hurries = true;
+        fetch_read(&f->read);
+        this_thread.hurries = false;
+    }
+
+    if (f->read.cold)
+        hand_to_worker(f);
+    else
+        answer_or_wait(f);
 }
 
 /* ---- the request ---- */
@@ -791,9 +811,5 @@ void handle_fetch(struct request *r, const struct fetch_request *in) {
     }
 
     resolve_parts(f);
-    read_on_loop(f, f->read.replica_id < 0);
-    if (f->read.cold)
-        hand_to_worker(f);
-    else
-        answer_or_wait(f);
+    read_and_continue(f);
 }

@@ -1,4 +1,4 @@
-/* Produce. Each partition's batch is checked and becomes a task of the burst's appender. It is answered when
+/* Produce. Each partition's batch is checked and becomes a task of its connection's appender. It is answered when
  * it is written (and on the disk, if flush.messages asks for it); with acks=all when the high
  * watermark has passed it. KafkaApis.handleProduceRequest, ReplicaManager.appendRecords, DelayedProduce.
  *
@@ -32,6 +32,7 @@
 #include "node/replica/role.h"
 #include "node/server/coordination/first_batches.h"
 #include "node/server/network/appender.h"
+#include "node/server/network/connection.h"
 #include "node/server/network/error_map.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
@@ -98,6 +99,10 @@ struct produce {
     struct kstr transactional_id; /* null: none */
     struct first_batches first;   /* once a transactional batch has come */
     struct screening *screening;  /* NULL: no batch waits for its verdict */
+    struct appender *appender;    /* its connection's; `later`, once it has outlived its burst */
+    struct appender later;
+    struct append_task barrier; /* see after_tasks */
+    void (*after_tasks)(struct produce *p);
     struct audited_slot *audited;
     const struct replica_topic *unaudited; /* the last ordinary topic, while the request is being read */
 };
@@ -294,8 +299,9 @@ static void reject_partition(struct produce *p, partition_answer *a, int16_t cod
 }
 
 /* Has the partition left this node since the request found it? Then its log may fail on a sound disk. */
-static bool has_left(const struct produce *p, const struct replica *replica) {
-    return lookup_to_count(p->request->node, &replica->topic->id, KSTR_NULL, replica->index) != replica;
+static bool has_left(const struct replica *replica) {
+    enum replica_missing why;
+    return replicas_find_by_id(replica->all, &replica->topic->id, replica->index, &why) != replica;
 }
 
 static void on_written(struct append_task *t, int err) {
@@ -309,7 +315,7 @@ static void on_written(struct append_task *t, int err) {
         return;
     }
 
-    if (has_left(s->produce, t->replica))
+    if (has_left(t->replica))
         reject_partition(s->produce, s->answer, KERR_NOT_LEADER_OR_FOLLOWER);
     else
         set_error(s->answer, kerr_of_storage(err));
@@ -428,7 +434,7 @@ static bool check_order(const struct produce_slot *s) {
 }
 
 /* False: the log has refused the batch, and the answer says why. With the log's lock. */
-static bool append_to_log(struct produce_slot *s) {
+static bool append_to_log(struct produce_slot *s, struct codec *codec) {
     struct produce *p = s->produce;
     struct request *r = p->request;
     struct replica *replica = s->task.replica;
@@ -442,21 +448,21 @@ static bool append_to_log(struct produce_slot *s) {
                                    .guard = s->guard,
                                    .transactional_id = p->transactional_id,
                                    .arena = &r->arena,
-                                   .codec = burst_here()->codec,
+                                   .codec = codec,
                                    .checked = s->checked};
     struct log_append_result *result = &s->result;
     if (!log_append(replica->log, &args, result)) return true;
 
     if (result->fault == FAULT_NONE) result->fault = FAULT_IO;
-    if (result->fault == FAULT_IO && has_left(p, replica))
+    if (result->fault == FAULT_IO && has_left(replica))
         reject_partition(p, s->answer, KERR_NOT_LEADER_OR_FOLLOWER);
     else
         report_append_fault(r, replica, result, s->answer);
     return false;
 }
 
-/* Queues one batch in its log. True: on_written is to follow. Off the loop, with the log's lock. */
-static bool append_batch(struct append_task *t) {
+/* Queues one batch in its log. True: on_written is to follow. In the job, with the log's lock. */
+static bool append_batch(struct append_task *t, struct codec *codec) {
     struct produce_slot *s = container_of(t, struct produce_slot, task);
     struct produce *p = s->produce;
     struct request *r = p->request;
@@ -464,7 +470,7 @@ static bool append_batch(struct append_task *t) {
     partition_answer *a = s->answer;
 
     if (r->net->measures) counter_add(&replica->produced, 1);
-    if (!check_leader(p, replica, s) || !check_order(s) || !append_to_log(s)) {
+    if (!check_leader(p, replica, s) || !check_order(s) || !append_to_log(s, codec)) {
         refused_batches_note(r, replica, s->bytes, s->n, a->error_code);
         return false;
     }
@@ -525,7 +531,7 @@ static void estimate_cost(struct append_task *t, const uint8_t *batch, size_t n,
 }
 
 /* So that the partition's other producers and its consumers do not wait meanwhile. */
-static void check_unlocked(struct append_task *t) {
+static void check_unlocked(struct append_task *t, struct codec *codec) {
     struct produce_slot *s = container_of(t, struct produce_slot, task);
     struct request *r = s->produce->request;
     struct validation *v = request_array(r, 1, sizeof *v);
@@ -536,7 +542,7 @@ static void check_unlocked(struct append_task *t) {
                                    .origin = APPEND_CLIENT,
                                    .now_ms = loop_wall(r->net->loop),
                                    .arena = &r->arena,
-                                   .codec = burst_here()->codec};
+                                   .codec = codec};
     log_check_batch(t->replica->log, &args, v);
     s->checked = v;
     if (v->fault) return;
@@ -545,7 +551,7 @@ static void check_unlocked(struct append_task *t) {
     s->n = v->len;
 }
 
-/* Hands the batch to the burst's appender. The bytes must live until its next flush. */
+/* Hands the batch to the appender. The bytes must live until the task is done. */
 static void queue_batch(struct produce *p, struct replica *replica, uint8_t *bytes, size_t n, uint64_t guard,
                         struct produce_slot *slot) {
     ASSERT(slot->produce == p && !slot->bytes); /* a slot is queued once */
@@ -554,8 +560,11 @@ static void queue_batch(struct produce *p, struct replica *replica, uint8_t *byt
     if (clock_wall_ahead_ms() && !slot->checked)
         advance_timestamps(bytes, n, (uint64_t)clock_wall_ahead_ms());
 
-    slot->task = (struct append_task){
-        .replica = replica, .append = append_batch, .written = on_written, .done = on_done};
+    slot->task = (struct append_task){.replica = replica,
+                                      .bytes = (int64_t)n,
+                                      .append = append_batch,
+                                      .written = on_written,
+                                      .done = on_done};
     estimate_cost(&slot->task, bytes, n, slot->checked);
     if (slot->task.cost_ns >= UNLOCKED_NS && !slot->checked && !slot->unchecked)
         slot->task.prepare = check_unlocked;
@@ -564,7 +573,28 @@ static void queue_batch(struct produce *p, struct replica *replica, uint8_t *byt
     slot->guard = guard;
 
     commit_wait_add(&p->wait); /* on_done settles it */
-    appender_add(&burst_here()->appender, &slot->task);
+    appender_add(p->appender, &slot->task);
+}
+
+static void on_barrier(struct append_task *t) {
+    struct produce *p = container_of(t, struct produce, barrier);
+    p->appender = &p->later;
+    p->after_tasks(p);
+}
+
+/* Calls `then` when the tasks that were added so far are done, so that nothing else uses the request's memory.
+ * No later request of the connection begins before this one has ended: it could overtake a batch that waits. */
+static void after_tasks(struct produce *p, void (*then)(struct produce *p)) {
+    request_run_alone(p->request);
+    p->after_tasks = then;
+    p->barrier = (struct append_task){.done = on_barrier};
+    if (!p->appender->first) {
+        on_barrier(&p->barrier);
+        return;
+    }
+
+    appender_add(p->appender, &p->barrier);
+    if (p->appender == &p->later) appender_flush(&p->later, p->request->net, NULL);
 }
 
 /* ---- transactions ---- */
@@ -581,10 +611,11 @@ static bool hold_for_coordinator(struct produce *p, struct replica *replica, con
         first_batches_init(&p->first, p->request, verification_of(p->request->version), p->transactional_id,
                            batch);
 
-    int err = first_batches_hold(&p->first, replica, batch, n, slot);
-    p->out_of_memory |= err == OE_NOMEM;
-    if (err && err != OE_AGAIN)
-        set_error(slot->answer, err == OE_INVALID ? KERR_INVALID_PRODUCER_EPOCH : kerr_of_storage(err));
+    int err = first_batches_hold(&p->first, replica, batch, n, slot, p->appender);
+    if (err == OE_NOMEM) {
+        p->out_of_memory = true;
+        set_error(slot->answer, kerr_of_storage(err));
+    }
     return err;
 }
 
@@ -611,28 +642,32 @@ static void report_verification_error(const struct produce *p, partition_answer 
         a->error_message = kstr_of(kerr_message(error)); /* why it could not be verified */
 }
 
+static void end_first_batches(struct produce *p) {
+    commit_wait_limit(&p->wait, p->timeout_ms);
+    first_batches_free(&p->first);
+    commit_wait_settle(&p->wait);
+}
+
 static void on_verified(struct first_batches *f) {
     struct produce *p = container_of(f, struct produce, first);
 
     for (struct first_batch *b = f->first; b; b = b->next) {
         struct produce_slot *slot = b->owner;
         int16_t error = first_batches_error(f, b);
-        if (error)
+        if (b->err)
+            set_error(slot->answer,
+                      b->err == OE_INVALID ? KERR_INVALID_PRODUCER_EPOCH : kerr_of_storage(b->err));
+        else if (error)
             report_verification_error(p, slot->answer, error);
         else
             queue_batch(p, b->replica, b->bytes, b->n, b->guard, slot);
     }
-
-    appender_flush(&burst_here()->appender);
-    commit_wait_limit(&p->wait, p->timeout_ms);
-    first_batches_free(f);
-    commit_wait_settle(&p->wait);
+    after_tasks(p, end_first_batches);
 }
 
-/* From now on the coordinator's thread allocates from the request's memory, so the other batches are written
- * and the names are copied now, and not at the end of the burst. */
+/* From now on the coordinator's thread allocates from the request's memory, so the names are copied now, and
+ * not at the end of the burst. */
 static void ask_coordinator(struct produce *p) {
-    appender_flush(&burst_here()->appender);
     detach_from_buffer(p->request);
     p->request->detach = NULL;
     first_batches_ask(&p->first, on_verified);
@@ -646,9 +681,9 @@ static void queue_or_hold(struct produce *p, struct replica *replica, uint8_t *b
     queue_batch(p, replica, batch, n, 0, slot);
 }
 
-/* No batch waits for validation. The request's own part is settled now, or when the coordinator has
- * answered. */
+/* No batch waits for validation, and no task is left. */
 static void verify_or_settle(struct produce *p) {
+    commit_wait_limit(&p->wait, p->timeout_ms);
     if (p->first.first)
         ask_coordinator(p);
     else
@@ -667,18 +702,14 @@ static void on_verdict(void *owner, struct replica *replica, const struct valida
         queue_or_hold(slot->produce, replica, v->bytes, v->len, slot);
 }
 
-static void on_screened(struct request *r) {
-    struct produce *p = r->state;
-    commit_wait_limit(&p->wait, p->timeout_ms);
-    verify_or_settle(p);
-}
+static void on_screened(struct request *r) { after_tasks(r->state, verify_or_settle); }
 
 static void screen_batch(struct produce *p, struct replica *replica, uint8_t *bytes, size_t n,
                          struct produce_slot *slot) {
     struct to_screen batch = {
         .replica = replica, .bytes = bytes, .len = n, .acks = p->acks, .verdict = on_verdict, .owner = slot};
     if (clock_wall_ahead_ms()) advance_timestamps(bytes, n, (uint64_t)clock_wall_ahead_ms());
-    if (!screening_add(&p->screening, p->request, &batch)) return;
+    if (!screening_add(&p->screening, p->request, &batch, p->appender)) return;
 
     p->out_of_memory = true;
     set_error(slot->answer, KERR_UNKNOWN_SERVER_ERROR);
@@ -692,8 +723,6 @@ static void copy_to_arena(struct request *r, struct kstr *text) {
  * connection's buffer has gone. */
 static void await_verdicts(struct produce *p) {
     struct request *r = p->request;
-    appender_flush(&burst_here()->appender);
-
     detach_from_buffer(r);
     r->detach = NULL;
     copy_to_arena(r, &r->client_id);
@@ -853,6 +882,7 @@ void handle_produce(struct request *r, const struct produce_request *in) {
 
     produce_response_init(&p->out);
     p->request = r;
+    p->appender = &r->conn->appender;
     p->acks = in->acks;
     p->is_durable =
         in->is_durable && in->acks; /* a writer that does not wait could queue any number of syncs */
@@ -866,7 +896,9 @@ void handle_produce(struct request *r, const struct produce_request *in) {
     if (!produce_topics(p, in, transaction_error)) p->out_of_memory = true;
 
     if (p->screening)
-        await_verdicts(p);
+        after_tasks(p, await_verdicts);
+    else if (p->first.first)
+        after_tasks(p, ask_coordinator);
     else
-        verify_or_settle(p);
+        commit_wait_settle(&p->wait);
 }

@@ -185,7 +185,10 @@ static int16_t begin_verification(struct request *r, struct commit *c) {
 }
 
 /* What goes wrong here the append says. */
-static void verify_again(struct verification_call *v) { begin_verification(v->request, v->owner); }
+static void verify_again(struct verification_call *v) {
+    begin_verification(v->request, v->owner);
+    verification_repeat(v);
+}
 
 static void verify(struct request *r, struct commit *c) {
     verification_init(&c->call, r, kind_of(r->version), c->in->transactional_id, c->in->producer_id,

@@ -22,9 +22,8 @@
  * for a login and the first Metadata. Newcomers yield to the other connections of the loop, so a crowd that
  * comes back at once does not delay the clients that are already there.
  *
- * While a thread writes to a log, reads one or sends from a file, another thread may run the loop
- * (base/io/relay.h). So the connection is entered first, and callbacks that come for it meanwhile only leave
- * a mark.
+ * Writing to a log and sending from a file are jobs (partitions/disk_jobs.h). The connection pauses for one at
+ * a time: it is not read, and callbacks that come for it only leave a mark.
  *
  * A connection moves to another loop only while it has no request in flight, nothing to send and no timer.
  * Then nothing on the old loop points to it, and it travels as mail, with its unread bytes.
@@ -57,8 +56,10 @@
 #include "node/server/observe/clients/arrivals.h"
 #include "node/server/observe/clients/complaints.h"
 #include "node/server/observe/clients/disconnects.h"
+#include "node/storage/directory/logdir_watch.h"
 
 enum { MAX_IN_FLIGHT = 256, REQUESTS_AT_ONCE = 256, NEWCOMER_REQUESTS = 6 };
+enum { DISK_QUEUES = 4 };  /* so many full ones would take all memory for requests */
 enum { LENGTH_BYTES = 4 }; /* in front of each frame */
 /* A fetch may ask to wait for days. Once its client has stopped sending, it waits at most this long. */
 enum { LAST_FETCH_MS = 2000 };
@@ -66,7 +67,6 @@ enum { LAST_FETCH_MS = 2000 };
 #define UNWATCHED UINT32_MAX /* as interest */
 
 static uint32_t wanted_events(const struct connection *c) {
-    if (c->out.reading) return 0; /* a worker fetches the next bytes to send from the disk */
     if (c->out.first) return LOOP_WRITE;
     if (c->retry_listed) return 0; /* it waits for memory */
 
@@ -166,8 +166,16 @@ static bool begins_small_request(const struct inbuf *b) {
     return !b || b->to - b->from < LENGTH_BYTES || get_i32(b->bytes + b->from) <= SMALL_FRAME;
 }
 
+/* One slow disk must not take the memory of all requests. */
+static bool feeds_full_queue(const struct connection *c) {
+    int64_t most = c->net->node->network->request_memory.limit / DISK_QUEUES;
+    return c->writes_to && !c->in && logdir_queued_bytes(c->writes_to) > most;
+}
+
 /* How many bytes may be read now; 0: none, memory is short. */
 static size_t may_receive(struct connection *c) {
+    if (feeds_full_queue(c)) return 0;
+
     enum memory_state state = net_memory_state(c->net);
     if (state == MEMORY_FREE || c->has_turn) return SIZE_MAX;
     if (state == MEMORY_SCARCE && begins_small_request(c->in)) return SMALL_FRAME;
@@ -405,7 +413,9 @@ static void run_requests(struct connection *c) {
         /* The earlier requests may only be waiting for their batches to be written. */
         const struct handler *h = handler_of_frame(c, b->bytes + b->from + LENGTH_BYTES, size);
         if (!may_begin(c, h)) {
-            appender_flush(&burst_here()->appender);
+            c->has_more = c->appender.first != NULL;
+            if (c->has_more) return;
+
             send_answers(c);
             c->held = !may_begin(c, h);
             if (c->held) interrupt_first(c);
@@ -418,7 +428,6 @@ static void run_requests(struct connection *c) {
             return;
         }
 
-        if (!is_pipelined(h)) appender_flush(&burst_here()->appender);
         c->turn_used = true;
         c->turns = 0;
         if (c->io.yields) count_newcomer_request(c);
@@ -592,6 +601,7 @@ void connection_leave(struct connection *c) {
 
     b->connection = c->within;
     if (c->entered_ns) c->busy_ns += clock_mono_ns() - c->entered_ns;
+    if (!c->paused && c->out.needs_job) outbox_submit_job(&c->out);
     if (c->paused) return;
 
     c->busy = false;
@@ -610,7 +620,22 @@ void connection_leave(struct connection *c) {
         update_interest(c);
 }
 
-/* Runs what is in the buffer, writes, answers. The connection may be closed after it. */
+bool connection_is_timed(const struct connection *c) {
+    return c->net->balance.times_connections || throttle_clock(c);
+}
+
+void connection_end_burst(struct connection *c, int64_t spent_ns) {
+    int64_t since = throttle_clock(c);
+    send_answers(c);
+    if (since) throttle_spent(c, since - spent_ns);
+    c->busy_ns += spent_ns;
+
+    detach_waiting(c);
+    if (c->in) inbuf_give_back(&c->in, c->net);
+    connection_leave(c);
+}
+
+/* Runs what is in the buffer, has it written, and answers. The connection may be closed after it. */
 static void run_burst(struct connection *c) {
     struct net *n = c->net;
     connection_enter(c);
@@ -618,14 +643,12 @@ static void run_burst(struct connection *c) {
     if (n->measures) measure_burst(n->measures, &c->read_ns);
     run_requests(c);
 
-    int64_t since = throttle_clock(c);
-    appender_flush(&burst_here()->appender);
-    send_answers(c);
-    if (since) throttle_spent(c, since);
-
-    detach_waiting(c);
-    if (c->in) inbuf_give_back(&c->in, n);
-    connection_leave(c);
+    if (c->appender.first) {
+        appender_flush(&c->appender, n, c);
+        connection_leave(c);
+    } else {
+        connection_end_burst(c, 0);
+    }
 }
 
 /* It is throttled, or a request is in flight that must not be overtaken: the bytes stay in the socket. */
@@ -635,16 +658,17 @@ static bool is_muted(const struct connection *c) {
     return c->held || c->alone || !is_pipelined(c->first->handler) || c->in_flight >= MAX_IN_FLIGHT;
 }
 
-/* Sends what the socket accepts now. Once everything is sent, the requests that waited are run. */
-static void resume_sending(struct connection *c) {
-    connection_enter(c);
-    if (outbox_send(&c->out)) handle_failed_send(c);
+/* Once everything is sent, the requests that waited are run. */
+void connection_end_sending(struct connection *c, int err) {
+    if (err) handle_failed_send(c);
     c->again |= !c->out.first;
     connection_leave(c);
 }
 
-void connection_go_on(struct connection *c) {
-    if (!c->busy) update_interest(c);
+/* Sends what the socket accepts now. */
+static void resume_sending(struct connection *c) {
+    connection_enter(c);
+    connection_end_sending(c, outbox_send(&c->out));
 }
 
 /* most: bytes. */

@@ -9,6 +9,7 @@
 #include "base/io/loop.h"
 #include "base/io/net/stream.h"
 #include "base/uuid.h"
+#include "node/server/network/appender.h"
 #include "node/server/network/outbox.h"
 #include "node/server/network/request.h"
 
@@ -41,14 +42,16 @@ struct connection {
     struct socket_peer peer;
     struct inbuf *in; /* NULL: no part of a request is waiting */
     struct request *first, **last;
-    int in_flight;     /* requests not answered yet */
-    struct outbox out; /* answers that the socket did not accept yet */
-    bool closing;      /* the thread that entered closes it */
-    bool busy;         /* entered: see connection_enter */
-    bool paused;       /* it stays entered for a job: see connection_pause */
-    bool again;        /* since then another thread had an answer for it, or memory */
-    bool input_ended;  /* the client has stopped sending, and all its bytes have been read */
-    bool unreachable;  /* the client receives nothing any more: answers are dropped */
+    struct appender appender;       /* the batches that its burst has produced so far */
+    const struct logdir *writes_to; /* where its last batches went; NULL: it has had none */
+    int in_flight;                  /* requests not answered yet */
+    struct outbox out;              /* answers that the socket did not accept yet */
+    bool closing;                   /* the thread that entered closes it */
+    bool busy;                      /* entered: see connection_enter */
+    bool paused;                    /* it stays entered for a job: see connection_pause */
+    bool again;                     /* since then another thread had an answer for it, or memory */
+    bool input_ended;               /* the client has stopped sending, and all its bytes have been read */
+    bool unreachable;               /* the client receives nothing any more: answers are dropped */
     /* network/fetch_wait: the fetch that waits now, or NULL; and when every wait ends (monotonic ms) */
     struct fetch_wait *fetch_wait;
     int64_t fetches_end_ms;
@@ -150,7 +153,12 @@ void connection_leave(struct connection *c);
  * done, connection_resume takes the place of connection_enter. */
 void connection_pause(struct connection *c);
 void connection_resume(struct connection *c);
-/* What it sends has come from the disk. */
-void connection_go_on(struct connection *c);
+/* Does anybody count the time that its requests take? */
+bool connection_is_timed(const struct connection *c);
+/* It has resumed, and the batches of its burst are written, which took spent_ns if it is timed. Answers, and
+ * leaves it. */
+void connection_end_burst(struct connection *c, int64_t spent_ns);
+/* It has resumed after a job of its outbox, which returned err. Leaves it. */
+void connection_end_sending(struct connection *c, int err);
 
 #endif

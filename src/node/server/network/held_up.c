@@ -16,11 +16,11 @@ static bool needs_log(const struct request *r) {
            key == API_SHARE_ACKNOWLEDGE || key == API_LIST_OFFSETS || key == API_WRITE_TXN_MARKERS;
 }
 
-/* A connection that is entered while the loop runs has a thread that waits (base/io/relay.h). Other requests
- * may wait for a worker or a coordinator, but only if they came before the hang was found. */
+/* A connection that is paused waits for a job. Other requests may wait for a worker or a coordinator, but only
+ * if they came before the hang was found. */
 static bool is_held_up(const struct connection *c, int64_t found_ms) {
     if (c->listener != API_BROKER || c->closing) return false;
-    if (c->busy || (c->out.reading && c->active_ms <= found_ms)) return true;
+    if (c->paused) return true;
     return c->first && c->first->began_ms <= found_ms && needs_log(c->first);
 }
 
@@ -31,7 +31,7 @@ void net_close_held_up(struct net *n, int64_t found_ms) {
         next = c->newer;
         if (!is_held_up(c, found_ms)) continue;
 
-        /* An entered connection is closed only when its thread is back, and the client must not wait. */
+        /* A paused connection is closed only when its job is done, and the client must not wait. */
         LOG_LIMITED(LOG_INFO, "server", "closing %s:%d: its request may be waiting for a disk that hangs",
                     c->peer.host, c->peer.port);
         socket_break(c->stream.fd);

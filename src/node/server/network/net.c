@@ -1,5 +1,5 @@
-/* The life of a network loop: its timers, its letters, and the end of a burst, at which gathered batches are
- * written and woken fetches are looked at again. connection.c handles the sockets themselves. Whatever may
+/* The life of a network loop: its timers, its letters, and the end of a burst, at which woken fetches are
+ * looked at again. connection.c handles the sockets themselves. Whatever may
  * wait on a loop (memory, idle connections, turns) has its timer here. */
 #include "node/server/network/net.h"
 
@@ -72,7 +72,6 @@ void net_request_free(struct net *n, struct request *r) {
 static void burst_init(struct burst *b, struct net *n) {
     *b = (struct burst){.net = n, .codec = codec_create()};
     writer_init(&b->out, OUT_LIMIT);
-    appender_init(&b->appender, n);
 }
 
 static void burst_free(struct burst *b) {
@@ -121,8 +120,7 @@ void net_settled(struct net *n, struct mail *m) {
 void net_burst_end(struct net *n) {
     struct burst *b = burst_here();
     int left = SETTLED_AT_ONCE;
-    do appender_flush(&b->appender); /* an answer that leaves may let the connection's next requests begin */
-    while (left-- && deliver_settled(n));
+    while (left-- && deliver_settled(n)) continue;
     b->checks_until = 0;
     if (left < 0) deliver_soon(n); /* the loop's other connections have their turn first */
 }
@@ -353,6 +351,7 @@ void net_destroy(struct net *n) {
     vec_free(&n->slots);
     vec_free(&n->free_slots);
     burst_free(&n->first);
+    codec_destroy(n->spare_codec);
     measures_free(n->measures);
     complaint_plans_free(n->plans);
     loop_destroy(n->loop);

@@ -12,7 +12,6 @@
 #include "base/io/thread.h"
 #include "base/vec.h"
 #include "kafka/wire/writer.h"
-#include "node/server/network/appender.h"
 #include "node/server/network/balance.h"
 #include "node/server/network/network.h"
 #include "node/server/network/request.h"
@@ -31,7 +30,6 @@ enum { POOLED_BUFFERS = 8, POOLED_REQUESTS = 64 };
 struct burst {
     struct net *net;               /* NULL: it is a job's (request_run_job), which has only the codec */
     struct connection *connection; /* that is entered (connection_enter) */
-    struct appender appender;      /* the batches that were produced */
     struct writer out;             /* the answers */
     struct codec *codec;           /* for recompression and looking into compressed batches */
     struct access_cache *allowed;  /* owned; NULL: nothing was asked yet */
@@ -48,7 +46,8 @@ struct net {
     struct node *node;
     int index;
     struct thread thread;
-    struct burst first; /* the burst that the loop's own thread and net_settle use */
+    struct burst first;        /* the burst that the loop's own thread and net_settle use */
+    struct codec *spare_codec; /* for the next job of an appender; may be NULL */
     struct inbuf *spare[POOLED_BUFFERS];
     int spare_count;
     struct request *free_requests;
@@ -119,7 +118,7 @@ void net_destroy(struct net *n);
 
 struct request *net_request_new(struct net *n);
 void net_request_free(struct net *n, struct request *r);
-/* The end of a burst: writes what is gathered, and delivers what was settled. */
+/* The end of a burst: delivers what was settled. */
 void net_burst_end(struct net *n);
 
 #endif

@@ -4,11 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/container_of.h"
+#include "base/assert.h"
 #include "base/err.h"
 #include "base/io/fs/file.h"
 #include "base/io/fs/memory_file.h"
-#include "base/io/worker.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/wire/writer.h"
@@ -17,25 +16,18 @@
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
+#include "node/server/partitions/disk_jobs.h"
 
 enum { PIECE = 1 << 20, SMALL_SLICE = 8 << 10, GATHERED = 64 << 10 };
+enum { ENCRYPTED_ON_LOOP = 256 << 10, NS_PER_BYTE = 1 };
 
 struct outpiece {
     struct outpiece *next;
     struct file *file; /* NULL: the piece is in `bytes` */
     int64_t at;
     size_t left, sent;
-    size_t ready; /* the file's next bytes that are known to be in the page cache */
+    bool is_old;
     uint8_t bytes[];
-};
-
-/* A thread reads a part of a file, so that it is in the page cache. */
-struct reading {
-    struct job job;
-    struct outbox *outbox; /* NULL: the connection has gone */
-    struct file *file;
-    int64_t at;
-    size_t n;
 };
 
 void outbox_init(struct outbox *o, struct connection *c) {
@@ -71,8 +63,7 @@ static void pop(struct outbox *o) {
 }
 
 void outbox_free(struct outbox *o) {
-    if (o->reading) o->reading->outbox = NULL;
-    o->reading = NULL;
+    o->needs_job = false;
     while (o->first) pop(o);
 }
 
@@ -81,46 +72,6 @@ size_t outbox_held(const struct outbox *o) {
     for (const struct outpiece *p = o->first; p; p = p->next)
         if (!p->file) held += p->left + p->sent;
     return held;
-}
-
-/* ---- from the disk ---- */
-
-static void read_ahead(struct job *j) {
-    const struct reading *r = (const struct reading *)j;
-    file_fetch(r->file, r->at, r->n);
-}
-
-static void on_read(struct mail *m) {
-    struct reading *r = container_of(m, struct reading, job.mail);
-    struct outbox *o = r->outbox;
-    file_unref(r->file);
-    if (o) {
-        o->reading = NULL;
-        o->first->ready = r->n;
-        connection_go_on(o->connection);
-    }
-    free(r);
-}
-
-/* Is the next part of the first piece in the page cache? If not, starts reading it. */
-static bool is_ready(struct outbox *o, struct outpiece *p, size_t n) {
-    struct net *net = o->connection->net;
-    if (p->ready) return true;
-    if (file_is_cached(p->file, p->at, n)) {
-        p->ready = n;
-        return true;
-    }
-    struct reading *r = xcalloc(1, sizeof *r);
-    *r = (struct reading){
-        .job = {.work = read_ahead, .reply_to = net->loop, .mail.deliver = on_read, .lane = p->file->disk},
-        .outbox = o,
-        .file = file_ref(p->file),
-        .at = p->at,
-        .n = n,
-    };
-    o->reading = r;
-    workers_submit(net->node->network->readers, &r->job);
-    return false;
 }
 
 /* ---- to the socket ---- */
@@ -137,49 +88,98 @@ static ssize_t count_sent(const struct outbox *o, ssize_t sent) {
     return sent;
 }
 
-/* Sends a part of a file. Returns the bytes sent (0: the socket is full), or an error. The page cache may
- * have dropped the part since it was checked, so the thread leaves the loop during the call. */
-static ssize_t send_file(const struct outbox *o, struct file *f, int64_t at, size_t n) {
-    struct loop *loop = o->connection->net->loop;
-    uint32_t left = loop_leave(loop);
-    ssize_t sent = stream_sendfile(&o->connection->stream, f, at, n);
-    loop_return(loop, left);
-    if (sent == 0) return report_short_file();
-    return sent == OE_AGAIN ? 0 : count_sent(o, sent);
-}
+/* Sends at most so many bytes of the piece. Returns how many it has, OE_AGAIN if the socket is full, or an
+ * error. */
+static ssize_t send_piece(struct stream *to, struct outpiece *p, size_t most) {
+    ssize_t sent;
+    if (p->file)
+        sent = stream_sendfile(to, p->file, p->at, p->left < most ? p->left : most) ?: report_short_file();
+    else
+        sent = stream_send(to, p->bytes + p->sent, p->left, p->next != NULL);
+    if (sent < 0) return sent;
 
-static ssize_t send_piece(struct outbox *o, struct outpiece *p) {
-    if (!p->file)
-        return count_sent(o,
-                          stream_send(&o->connection->stream, p->bytes + p->sent, p->left, p->next != NULL));
-    size_t n = p->left < o->turn ? p->left : o->turn;
-    if (!n || !is_ready(o, p, n)) return 0;
-    if (n > p->ready) n = p->ready;
-    ssize_t sent = send_file(o, p->file, p->at, n);
-    if (sent > 0) {
-        p->ready -= (size_t)sent;
-        o->turn -= (size_t)sent;
-    }
+    p->at += sent;
+    p->sent += (size_t)sent;
+    p->left -= (size_t)sent;
     return sent;
 }
 
-static int send_waiting(struct outbox *o) {
-    for (struct outpiece *p; !o->reading && (p = o->first);) {
-        ssize_t n = send_piece(o, p);
-        if (n == OE_AGAIN || n == 0) return 0;
-        if (n < 0) return (int)n;
-        p->at += n;
-        p->sent += (size_t)n;
-        p->left -= (size_t)n;
-        if (!p->left) pop(o);
+int outbox_send(struct outbox *o) {
+    while (o->first && !o->first->file) {
+        ssize_t sent = count_sent(o, send_piece(&o->connection->stream, o->first, SIZE_MAX));
+        if (sent <= 0) return sent == OE_AGAIN ? 0 : (int)sent;
+        if (!o->first->left) pop(o);
     }
+    o->needs_job = o->first != NULL;
     return 0;
 }
 
-int outbox_send(struct outbox *o) {
-    o->turn = PIECE;
-    return send_waiting(o);
+/* ---- from files ---- */
+
+/* One turn. It ends before a file of another disk. */
+struct send_job {
+    struct disk_job job; /* first */
+    struct outbox *outbox;
+    struct logdir *dir;
+    size_t sent;
+    int err;
+};
+
+static bool is_in_turn(const struct outpiece *p, const struct logdir *dir, size_t sent) {
+    return p && (!p->file || (p->file->disk == dir && sent < PIECE));
 }
+
+static void send_turn(struct disk_job *j) {
+    struct send_job *job = (struct send_job *)j;
+    struct stream *to = &job->outbox->connection->stream;
+
+    for (struct outpiece *p = job->outbox->first; is_in_turn(p, job->dir, job->sent);) {
+        ssize_t sent = send_piece(to, p, PIECE - job->sent);
+        if (sent < 0 && sent != OE_AGAIN) job->err = (int)sent;
+        if (sent <= 0) return;
+
+        job->sent += (size_t)sent;
+        if (!p->left) p = p->next;
+    }
+}
+
+static void on_turn_sent(struct disk_job *j) {
+    struct send_job job = *(struct send_job *)j;
+    struct outbox *o = job.outbox;
+    struct net *n = o->connection->net;
+    free(j);
+
+    connection_resume(o->connection);
+    count_sent(o, (ssize_t)job.sent);
+    while (o->first && !o->first->left) pop(o);
+    connection_end_sending(o->connection, job.err);
+    net_burst_end(n);
+}
+
+void outbox_submit_job(struct outbox *o) {
+    struct connection *c = o->connection;
+    ASSERT(o->needs_job && o->first->file);
+    o->needs_job = false;
+
+    struct logdir *dir = o->first->file->disk;
+    size_t bytes = 0;
+    bool has_old = false;
+    for (const struct outpiece *p = o->first; is_in_turn(p, dir, bytes); p = p->next) {
+        bytes += p->left;
+        has_old |= p->is_old;
+    }
+    if (bytes > PIECE) bytes = PIECE;
+
+    struct send_job *job = xmalloc(sizeof *job);
+    *job = (struct send_job){{.work = send_turn, .done = on_turn_sent, .only_reads = true}, o, dir};
+    connection_pause(c);
+    if (!dir || has_old || (c->stream.tls && bytes > ENCRYPTED_ON_LOOP))
+        disk_job_submit(c->net->node, c->net->loop, &job->job, dir);
+    else
+        disk_job_submit_short(c->net->node, c->net->loop, &job->job, dir, (int64_t)bytes * NS_PER_BYTE);
+}
+
+/* ---- new answers ---- */
 
 /* Sends what the socket accepts at once, and queues the rest as a piece. */
 static int put_bytes(struct outbox *o, const uint8_t *bytes, size_t n, bool more) {
@@ -194,26 +194,19 @@ static int put_bytes(struct outbox *o, const uint8_t *bytes, size_t n, bool more
 }
 
 static int put_file(struct outbox *o, const struct splice *s) {
-    size_t n = (size_t)s->len, sent = 0;
+    size_t n = (size_t)s->len;
+    if (!n) return 0;
 
     /* What the socket does not take is copied, so a client that stops reading cannot pin the remote reader's
      * cache, and its memory is counted. */
     const uint8_t *in_memory = memory_file_bytes(s->file);
     if (in_memory) return put_bytes(o, in_memory + s->pos, n, false);
 
-    if (!o->first && !s->old && o->turn) {
-        ssize_t k = send_file(o, s->file, s->pos, n < o->turn ? n : o->turn);
-        if (k < 0) return (int)k;
-        sent = (size_t)k;
-        o->turn -= sent;
-    }
-    if (sent == n) return 0;
-    struct outpiece *p = xcalloc(1, sizeof *p);
-    *p = (struct outpiece){.file = file_ref(s->file), .at = s->pos + (int64_t)sent, .left = n - sent};
-    if (!s->old) p->ready = p->left;
-    bool first = !o->first;
+    struct outpiece *p = xmalloc(sizeof *p);
+    *p = (struct outpiece){.file = file_ref(s->file), .at = s->pos, .left = n, .is_old = s->old};
+    if (!o->first) o->needs_job = true;
     push(o, p);
-    return first ? send_waiting(o) : 0;
+    return 0;
 }
 
 /* ---- gathering ---- */
@@ -221,6 +214,7 @@ static int put_file(struct outbox *o, const struct splice *s) {
 /* Small parts of the answers, which leave together. */
 struct gathered {
     size_t n;
+    size_t copied; /* bytes of slices, in all */
     uint8_t bytes[GATHERED];
 };
 
@@ -244,25 +238,26 @@ static int gather_bytes(struct outbox *o, struct gathered *g, const uint8_t *byt
 
 /* TLS copies every slice anyway. While the socket is full, a slice stays in its file, where it takes no
  * memory. */
-static bool is_worth_copying(const struct outbox *o, const struct splice *s) {
-    int64_t largest = o->connection->stream.tls ? GATHERED : SMALL_SLICE;
-    return s->len <= largest && !s->old && !o->first && (size_t)s->len <= o->turn;
+static bool is_worth_copying(const struct outbox *o, const struct gathered *g, const struct splice *s) {
+    bool encrypts = o->connection->stream.tls;
+    size_t largest = encrypts ? GATHERED : SMALL_SLICE, in_all = encrypts ? ENCRYPTED_ON_LOOP : PIECE;
+    return (size_t)s->len <= largest && !s->old && !o->first && g->copied + (size_t)s->len <= in_all;
 }
 
+/* OE_AGAIN: the page cache does not have it. */
 static int gather_slice(struct outbox *o, struct gathered *g, const struct splice *s) {
     size_t n = (size_t)s->len;
-    o->turn -= n;
+    g->copied += n;
 
     const uint8_t *in_memory = memory_file_bytes(s->file);
     int err = n > sizeof g->bytes - g->n ? put_gathered(o, g, true) : 0;
     if (err || in_memory) return err ?: gather_bytes(o, g, in_memory + s->pos, n, false);
 
-    struct loop *loop = o->connection->net->loop;
-    uint32_t left = loop_leave(loop);
+    this_thread.hurries = true;
     int64_t got = file_pread(s->file, g->bytes + g->n, n, s->pos);
-    loop_return(loop, left);
+    this_thread.hurries = false;
     if (got < 0) return (int)got;
-    if (got < s->len) return report_short_file();
+    if (got < s->len) return OE_AGAIN; /* the job finds out whether the file is too short */
 
     g->n += n;
     return 0;
@@ -271,14 +266,12 @@ static int gather_slice(struct outbox *o, struct gathered *g, const struct splic
 static int put_spliced(struct outbox *o, const struct writer *w) {
     struct gathered g;
     size_t at = 0;
-    g.n = 0;
+    g.n = g.copied = 0;
 
     for (const struct splice *s = w->splices; s < w->splices + w->splices_n; at = s++->at) {
         int err = gather_bytes(o, &g, w->buf + at, s->at - at, true);
-        if (!err && is_worth_copying(o, s))
-            err = gather_slice(o, &g, s);
-        else if (!err)
-            err = put_gathered(o, &g, true) ?: put_file(o, s);
+        if (!err) err = is_worth_copying(o, &g, s) ? gather_slice(o, &g, s) : OE_AGAIN;
+        if (err == OE_AGAIN) err = put_gathered(o, &g, true) ?: put_file(o, s);
         if (err) return err;
     }
 
@@ -287,6 +280,5 @@ static int put_spliced(struct outbox *o, const struct writer *w) {
 }
 
 int outbox_put(struct outbox *o, const struct writer *w) {
-    o->turn = PIECE;
     return w->splices_n ? put_spliced(o, w) : put_bytes(o, w->buf, writer_len(w), false);
 }

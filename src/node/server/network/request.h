@@ -129,7 +129,7 @@ struct request {
      * for replicas (partitions/commit_wait), or NULL */
     const void *in;
     int64_t began_ms;
-    const struct awaited *awaited;
+    struct awaited *awaited;
     bool has_awaited_broker; /* likewise: when that wait became slow, */
     int32_t awaited_broker;  /* it was for this one */
     /* network/throttle: quotas were set when it began, so its time is counted */

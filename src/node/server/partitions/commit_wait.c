@@ -13,6 +13,9 @@
 #include "node/server/network/request.h"
 #include "node/server/node.h"
 #include "node/storage/log.h"
+#include "node/storage/log_lock.h"
+
+enum { LOCK_AGAIN_MS = 10 };
 
 void commit_wait_init(struct commit_wait *w, struct request *r, enum measured_wait kind,
                       void (*finish)(struct request *r)) {
@@ -76,9 +79,8 @@ static bool are_all_followers_slow(const struct replica *replica, int64_t offset
     return slow > 1;
 }
 
-/* The loop must not wait for the log's lock, which a thread may hold for a disk that hangs. */
 int32_t commit_wait_whom(const struct awaited *a) {
-    if (!log_lock_within(a->replica->log, 0)) return -1;
+    if (!log_try_lock_to_read(a->replica->log)) return -1;
 
     int32_t id = slowest_follower(a->replica, a->in_replica.offset);
     if (are_all_followers_slow(a->replica, a->in_replica.offset)) id = a->all->request->node->id;
@@ -102,13 +104,15 @@ static void count_waiting(struct commit_wait *w, int32_t watched) {
 static void on_timeout(struct timer *t) {
     struct commit_wait *w = container_of(t, struct commit_wait, timer);
     struct net *net = w->request->net;
-    struct awaited *first = w->awaited;     /* more may be added while the loop is left */
     if (!pending_hold(&w->pending)) return; /* the end is on its way */
 
+    /* Not w->awaited, to which a job may be adding. */
     int expired = 0;
-    uint32_t left = loop_leave(net->loop);
-    for (struct awaited *a = first; a; a = a->next) {
-        log_lock(a->replica->log);
+    for (struct awaited *a = w->request->awaited; a; a = a->next) {
+        if (!log_try_lock_to_read(a->replica->log)) {
+            loop_timer_set(net->loop, t, loop_now(net->loop) + LOCK_AGAIN_MS);
+            continue;
+        }
         bool waited = replica_forget(a->replica, &a->in_replica);
         log_unlock(a->replica->log);
         if (!waited) continue;
@@ -118,7 +122,6 @@ static void on_timeout(struct timer *t) {
         ASSERT(!was_last); /* this function holds a part */
         expired++;
     }
-    loop_return(net->loop, left);
 
     if (net->measures) counter_add(&net->measures->expired[w->kind], expired);
     commit_wait_settle(w);

@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/container_of.h"
+#include "node/server/network/network.h"
 #include "node/server/node.h"
 #include "node/storage/directory/logdir_watch.h"
 
@@ -24,7 +25,7 @@ void disk_job_submit(struct node *n, struct loop *reply_to, struct disk_job *j, 
         .work = run_on_worker, .reply_to = reply_to, .mail.deliver = on_worker_done, .lane = lane};
 
     if (n->disk_workers) {
-        workers_submit(n->disk_workers, &j->job);
+        workers_submit(j->only_reads ? n->network->readers : n->disk_workers, &j->job);
     } else { /* the node stops, and reads its last mail */
         j->work(j);
         loop_post(reply_to, &j->job.mail);
@@ -47,7 +48,9 @@ static void run_shortcut(struct shortcut *s) {
     j->work(j);
 }
 
-static void on_alarm(struct shortcut *s) { logdir_note_stall(container_of(s, struct disk_job, shortcut)->dir); }
+static void on_alarm(struct shortcut *s) {
+    logdir_note_stall(container_of(s, struct disk_job, shortcut)->dir);
+}
 
 static void on_shortcut_done(struct mail *m) {
     struct disk_job *j = container_of(m, struct disk_job, shortcut.done);

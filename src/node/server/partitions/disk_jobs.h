@@ -12,6 +12,7 @@
 #ifndef OTTLA_NODE_SERVER_PARTITIONS_DISK_JOBS_H
 #define OTTLA_NODE_SERVER_PARTITIONS_DISK_JOBS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/io/worker.h"
@@ -19,13 +20,14 @@
 struct logdir;
 struct node;
 
-/* Embedded in its owner, which fills in the first two fields and keeps it until `done`. */
+/* Embedded in its owner, which fills in the first three fields and keeps it until `done`. */
 struct disk_job {
     /* Any thread, while the loop continues. It touches nothing that the loop's callbacks may touch meanwhile,
      * and uses only replicas to which the owner has a reference. */
     void (*work)(struct disk_job *j);
     /* On the loop, but never from within the call that has submitted the job. It may submit it again. */
     void (*done)(struct disk_job *j);
+    bool only_reads; /* it has the threads of readers, so it does not queue behind writes that are slow */
 
     /* private */
     struct job job;

@@ -110,9 +110,7 @@ static void on_woken(struct mail *m) {
 
 static void stop_listening(struct probe *p) {
     if (!p->listens_to) return;
-    log_lock(p->listens_to->log);
     replica_unwait(p->listens_to, &p->waiter);
-    log_unlock(p->listens_to->log);
     replica_unref(p->listens_to);
     p->listens_to = NULL;
 }

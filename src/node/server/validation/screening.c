@@ -26,6 +26,7 @@
 #include "kafka/wire/kerr.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
+#include "node/server/network/appender.h"
 #include "node/server/network/net.h"
 #include "node/server/network/security/access.h"
 #include "node/server/observe/clients/complaints.h"
@@ -38,6 +39,7 @@
 #define DEAD_LETTERS_SUFFIX ".dlq"
 
 enum { TIMEOUT_LEAST_MS = 1000, TIMEOUT_MOST_MS = 30000, ERRORS_MAX = 10000 };
+enum { HURRIED_COMPRESSED_MAX = 32 << 10 }; /* bytes of a batch that the loop decompresses */
 
 enum stage { TO_JUDGE, TO_DELIVER, DECIDED };
 
@@ -49,6 +51,7 @@ struct held {
     struct record_rules rules;
     struct validation *checked;
     struct judge judge;
+    struct append_task task; /* step 1 */
     struct letter_write delivery;
     enum stage stage;
 };
@@ -270,7 +273,6 @@ static void deliver(struct screening *s) {
 static void give_verdicts(struct screening *s) {
     for (struct held *h = s->first; h; h = h->next)
         h->batch.verdict(h->batch.owner, h->batch.replica, h->checked);
-    appender_flush(&burst_here()->appender);
     for (struct held *h = s->first; h; h = h->next) replica_unref(h->batch.replica);
     registry_release(s->current);
     s->done(s->request);
@@ -297,7 +299,6 @@ void screening_await(struct screening *s, int32_t timeout_ms, void (*done)(struc
     if (timeout_ms > TIMEOUT_MOST_MS) timeout_ms = TIMEOUT_MOST_MS;
     s->deadline_ms = loop_now(s->request->net->loop) + timeout_ms;
     s->done = done;
-    request_run_alone(s->request);
     request_keep_host(s->request); /* workers ask the authorizer */
     proceed(s);
 }
@@ -308,16 +309,16 @@ void screening_await(struct screening *s, int32_t timeout_ms, void (*done)(struc
 static int judge_in_a_hurry(struct request *r, struct judge *j, struct validation *v) {
     struct validator *validator = r->node->validator;
     struct registry *registry = NULL;
+    if (v->len > HURRIED_COMPRESSED_MAX && batch_compression(v->bytes) != COMPRESSION_NONE) return OE_AGAIN;
+
     if (atomic_load(&validator->started)) {
         j->contracts = validator->contracts;
         j->registry = registry = schemas_snapshot(validator->schemas, loop_now(r->net->loop), &j->freshness);
     }
     j->hurries = true;
     j->until = &burst_here()->checks_until;
-    uint32_t left = loop_leave(r->net->loop);
     int err = judge_batch(j, v);
     registry_release(registry);
-    loop_return(r->net->loop, left);
     j->hurries = false;
     return err;
 }
@@ -343,17 +344,14 @@ static bool foresee(const struct request *r, const struct to_screen *b, struct v
     return result.fault || result.duplicate;
 }
 
-static bool is_foreseen(const struct request *r, const struct to_screen *b, struct validation *v) {
-    appender_flush(&burst_here()->appender); /* the producer's earlier batches */
-    uint32_t left = loop_leave(r->net->loop);
-    log_lock(b->replica->log);
-    bool decided = foresee(r, b, v);
-    log_unlock(b->replica->log);
-    loop_return(r->net->loop, left);
-    return decided;
+static bool ask_log(struct append_task *t, struct codec *codec) {
+    struct held *h = container_of(t, struct held, task);
+    if (foresee(h->screening->request, &h->batch, h->checked)) h->stage = DECIDED;
+    return false;
 }
 
-static int hold(struct screening **waiting, struct request *r, const struct held *like) {
+static int hold(struct screening **waiting, struct request *r, const struct held *like,
+                struct appender *tasks) {
     struct held *h = arena_memdup(&r->arena, like, sizeof *like);
     uint8_t *bytes = h ? arena_memdup(&r->arena, h->checked->bytes, h->checked->len) : NULL;
     if (!bytes) return OE_NOMEM;
@@ -368,10 +366,15 @@ static int hold(struct screening **waiting, struct request *r, const struct held
     h->screening->wants_current |= h->judge.wants_current;
     *h->screening->last = h;
     h->screening->last = &h->next;
+
+    /* It comes after the producer's earlier batches. */
+    h->task = (struct append_task){.replica = h->batch.replica, .append = ask_log};
+    appender_add(tasks, &h->task);
     return 0;
 }
 
-int screening_add(struct screening **waiting, struct request *r, const struct to_screen *b) {
+int screening_add(struct screening **waiting, struct request *r, const struct to_screen *b,
+                  struct appender *tasks) {
     struct replica *p = b->replica;
     const struct log_config *config = p->topic->config;
     struct record_rules rules = log_rules(config);
@@ -389,9 +392,10 @@ int screening_add(struct screening **waiting, struct request *r, const struct to
     int err = judge_in_a_hurry(r, &j, v);
     v->rules = NULL;
     if (!err) count(p, OUTCOME_VALID, v->count);
-    if (err && err != OE_INVALID && !is_foreseen(r, b, v))
+    if (err && err != OE_INVALID)
         return hold(waiting, r,
-                    &(struct held){.batch = *b, .config = *config, .rules = rules, .checked = v, .judge = j});
+                    &(struct held){.batch = *b, .config = *config, .rules = rules, .checked = v, .judge = j},
+                    tasks);
     b->verdict(b->owner, p, v);
     return 0;
 }

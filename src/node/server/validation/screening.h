@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct appender;
 struct replica;
 struct request;
 struct screening;
@@ -23,12 +24,12 @@ struct to_screen {
     void *owner;
 };
 
-/* Gives the verdict from within, or adds the batch to *waiting, which is NULL at first. 0, or OE_NOMEM
- * without a verdict. May leave the loop, with the connection entered. */
-int screening_add(struct screening **waiting, struct request *r, const struct to_screen *batch);
-/* Before the handler returns, if batches wait. No later request of the connection begins before this one has
- * ended, and nobody else may use the request's memory until the verdicts come. Then the appender is flushed,
- * and `done` is called. */
+/* Gives the verdict from within, or adds the batch to *waiting, which is NULL at first. Then `tasks` gets one
+ * that looks at its log. 0, or OE_NOMEM without a verdict. */
+int screening_add(struct screening **waiting, struct request *r, const struct to_screen *batch,
+                  struct appender *tasks);
+/* If batches wait, once their tasks are done. Nobody else may use the request's memory until the verdicts
+ * come. `done` is called after them. */
 void screening_await(struct screening *s, int32_t timeout_ms, void (*done)(struct request *r));
 
 #endif

@@ -101,6 +101,7 @@ struct logdir {
     _Atomic bool stale;             /* checkpoints are missing, damaged, or name logs that were not found */
     _Atomic bool hangs;             /* logdir_watch.h */
     _Atomic int64_t stalled_ns;     /* logdir_watch.c: when a write was last slow; 0: it is quick again */
+    _Atomic int64_t queued_bytes;   /* logdir_count_queued */
     int64_t allocated_after;        /* logdir_watch.c: the metadata log's end at that time */
     struct reserve *reserve;
     _Atomic bool marks_moved;          /* high watermarks, since they were written */

@@ -79,6 +79,12 @@ void logdir_note_write(struct logdir *d, int64_t began_ns, int64_t bytes) {
         atomic_compare_exchange_strong(&d->stalled_ns, &stalled_ns, 0);
 }
 
+void logdir_count_queued(struct logdir *d, int64_t more) { d->queued_bytes += more; }
+
+int64_t logdir_queued_bytes(const struct logdir *d) {
+    return atomic_load_explicit(&d->queued_bytes, memory_order_relaxed);
+}
+
 /* ---- is there room? ---- */
 
 static void keep_room(struct logdir *d) {

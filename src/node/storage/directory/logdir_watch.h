@@ -1,4 +1,4 @@
-/* Whether the disk of a log directory answers. The owner probes it and judges. Any thread. */
+/* Whether the disk of a log directory answers, and how quickly. The owner probes it and judges. Any thread. */
 #ifndef OTTLA_NODE_STORAGE_LOGDIR_WATCH_H
 #define OTTLA_NODE_STORAGE_LOGDIR_WATCH_H
 
@@ -23,5 +23,9 @@ bool logdir_is_quick(const struct logdir *d);
 void logdir_note_write(struct logdir *d, int64_t began_ns, int64_t bytes);
 /* A write is overdue. */
 void logdir_note_stall(struct logdir *d);
+
+/* The bytes of producers that wait for its threads. */
+void logdir_count_queued(struct logdir *d, int64_t more);
+int64_t logdir_queued_bytes(const struct logdir *d);
 
 #endif

@@ -29,7 +29,6 @@
 #include "node/storage/repair/damage.h"
 #include "node/storage/repair/loss.h"
 
-enum { HELD_MS = 5 };       /* after this, a lock's holder is assumed to wait for a disk */
 enum { GAP_BATCHES = 256 }; /* empty ones that one marker can stand for */
 
 void fetched_failed(struct fetched *p, int16_t error) {
@@ -141,17 +140,12 @@ static bool is_damaged(const struct log *log, int64_t offset) {
     return false;
 }
 
-/* Old records are verified on a worker before they are sent. The first read of a request sends the request
- * there; a later read, of a request that waits, has the replica do it. */
+/* Old records are verified on a worker before they are sent. */
 static int16_t read_verified(struct fetch_read *f, struct fetched *p, int64_t offset, uint32_t limit,
                              int64_t bound, bool min_one) {
     struct log *log = p->replica->log;
     struct arena *aborted_to = f->read_committed ? &f->request->arena : NULL;
     if (offset >= bound) return KERR_NONE;
-
-    if (!this_thread.hurries && !f->on_worker)
-        return kerr_of_storage(
-            replica_read(p->replica, offset, limit, bound, min_one, aborted_to, &p->slice));
 
     int err = log_read_verified(log, offset, limit, bound, min_one, aborted_to, &p->slice);
     if (err == OE_AGAIN || (err == OE_UNVERIFIED && this_thread.hurries)) f->cold = log_dir(log);
@@ -230,20 +224,28 @@ static int16_t read_locked(struct fetch_read *f, struct fetched *p, uint32_t lim
     return read_verified(f, p, p->item->fetch_offset, limit, bound, min_one);
 }
 
-/* A worker waits for one disk only (waits_for); on any other it hurries. False: the log is on another disk,
- * and a thread keeps its lock, perhaps because that disk hangs. */
+/* A worker waits for one disk only (waits_for); on any other it hurries, as the loop does. False: it hurries,
+ * and the log is busy or closed. */
 static bool lock_log(struct fetch_read *f, const struct fetched *p) {
     struct log *log = p->replica->log;
-    if (f->waits_for) this_thread.hurries = log_dir(log) != f->waits_for;
-    if (!f->waits_for || !this_thread.hurries) {
-        replica_lock_to_read(p->replica);
+    if (f->waits_for && f->replica_id < 0) this_thread.hurries = log_dir(log) != f->waits_for;
 
-        /* Aborts of remote records may be in a local segment that is being deleted. */
-        if (f->read_committed && p->item->fetch_offset < log_local_start_offset(log)) log_await_lender(log);
-        return true;
+    /* Aborts of remote records may be in a local segment that is being deleted. */
+    bool locked = true;
+    if (this_thread.hurries)
+        locked = replica_try_lock_to_read(p->replica);
+    else
+        replica_lock_to_read(p->replica);
+    if (locked && f->read_committed && p->item->fetch_offset < log_local_start_offset(log) &&
+        log_is_lent(log)) {
+        if (this_thread.hurries) {
+            log_unlock(log);
+            locked = false;
+        } else {
+            log_await_lender(log);
+        }
     }
 
-    bool locked = log_lock_within(log, HELD_MS);
     if (!locked) f->cold = log_dir(log);
     return locked;
 }

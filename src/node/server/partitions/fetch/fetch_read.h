@@ -59,7 +59,6 @@ struct fetch_read {
     bool only_leader; /* may serve it */
     bool
         for_repair; /* another replica wants a copy of what it has lost: any replica serves all that it has */
-    bool on_worker; /* it may verify old records itself */
     /* The only disk that may be waited for; NULL: any, unless the thread hurries. */
     const struct logdir *waits_for;
     bool heard; /* what the follower's request says is known to the leader */
@@ -77,8 +76,8 @@ struct fetch_read {
 
 /* Loop thread. Sets f->client, so that the replicas keep this consumer's positions. */
 void fetch_read_identify(struct fetch_read *f);
-/* Any thread, off the loop: logs are locked, and read from. If it must not wait for the disk
- * (this_thread.hurries), it ends at the first part that is not in the page cache. Each time all parts are
+/* Any thread: logs are locked, and read from. If it must not wait (this_thread.hurries), it ends at the first
+ * part whose log is busy or that is not in the page cache. Each time all parts are
  * read again; fetch_read_drop comes first. */
 void fetch_read(struct fetch_read *f);
 /* For a consumer: has fetch_read found every part at its end, and has no replica woken its waiters since?

@@ -328,9 +328,7 @@ static void free_contents(struct job *job) {
         if (!p->replica) continue;
 
         set_state(p, WATCHED_ABSENT);
-        log_lock(p->replica->log);
         replica_unwait(p->replica, &p->waiter);
-        log_unlock(p->replica->log);
         replica_unref(p->replica);
     }
     watch->all->room += watch->partitions.n;

@@ -14,6 +14,7 @@
 
 #include "api/fetch.h"
 #include "base/assert.h"
+#include "node/replica/compare.h"
 #include "node/replica/read_lock.h"
 #include "node/replica/replicas.h"
 #include "node/server/network/connection.h"
@@ -31,6 +32,14 @@
 enum { FIRST_VERSION_WITH_LEADERS = 16, SHORT_WAIT_MS = 10, IDLE_TICKS = 8 };
 enum { VERIFICATIONS = 16, SLOW_VERIFICATION_MS = 1000 };
 
+/* What a response still has room for. */
+struct room {
+    int64_t bytes;
+    int64_t catch_up_bytes; /* the part for partitions that are not in sync */
+    int verifications;      /* how many more of those partitions may wait for a worker */
+    bool min_one;           /* it has no records yet, so it takes one batch of any size */
+};
+
 struct follower_request {
     struct request *request;
     struct follower_session *session;
@@ -45,24 +54,23 @@ struct follower_request {
     bool full;             /* the answer has all partitions */
     bool at_once; /* an error, a diverging epoch, a segment's end, or a high watermark for consumers there: no
                      waiting */
+    bool expired; /* its wait is over */
+
+    /* The read that is running. It begins on the loop, and a job continues it if the loop would wait. */
+    struct followed *unread;
+    struct room room;
+    int64_t catch_up_allowed; /* bytes */
+    bool in_job;
 };
 
 /* ---- reading ---- */
-
-/* What a response still has room for. */
-struct room {
-    int64_t bytes;
-    int64_t catch_up_bytes; /* the part for partitions that are not in sync */
-    int verifications;      /* how many more of those partitions may wait for a worker */
-    bool min_one;           /* it has no records yet, so it takes one batch of any size */
-};
 
 static bool has_room_to_catch_up(const struct room *room) {
     return (room->catch_up_bytes > 0 || room->min_one) && room->verifications > 0;
 }
 
+/* With the log's lock, which it releases. */
 static void serve_locked(struct followed *f, const struct room *room, struct serve_request *request) {
-    replica_lock_to_read(f->replica);
     f->catches_up = !leading_waits_for(f->replica, request->from.id, request->from.now_ms);
 
     int64_t limit = f->max_bytes < room->bytes ? f->max_bytes : room->bytes;
@@ -81,7 +89,8 @@ static void serve_locked(struct followed *f, const struct room *room, struct ser
     if (!f->found.error && f->found.diverging_epoch < 0) f->asked = false;
 }
 
-static void read_replica(struct follower_request *q, struct followed *f, struct room *room) {
+/* False: that takes a job. */
+static bool read_replica(struct follower_request *q, struct followed *f, struct room *room) {
     struct loop *loop = q->request->net->loop;
     int64_t now_ms = loop_now(loop), verifies_since_ms = f->verifies_since_ms ?: now_ms;
     struct serve_request request = {.from = {.id = q->session->broker,
@@ -95,26 +104,34 @@ static void read_replica(struct follower_request *q, struct followed *f, struct 
                                     .arena = &q->request->arena,
                                     .caller_verifies = true,
                                     .wall_ms = loop_wall(loop)};
-    f->verifies_since_ms = 0;
+    if (q->in_job)
+        replica_lock_to_read(f->replica);
+    else if (f->log_start == FOLLOWER_COMPARES || !replica_try_lock_to_read(f->replica))
+        return false;
     serve_locked(f, room, &request);
 
     /* It comes first in a later response. Until then, verifying its batch or looking further is in vain. */
-    if (f->catches_up && !request.min_one && f->found.slice.first_batch_len > request.max_bytes) {
-        room->catch_up_bytes = 0;
-        return;
-    }
-    if (f->found.error || !f->found.unverified) return;
+    bool is_too_large =
+        f->catches_up && !request.min_one && f->found.slice.first_batch_len > request.max_bytes;
+    bool needs_verifying = !is_too_large && !f->found.error && f->found.unverified;
+    if (needs_verifying && !q->in_job) return false;
+
+    f->verifies_since_ms = 0;
+    if (is_too_large) room->catch_up_bytes = 0;
+    if (!needs_verifying) return true;
 
     /* The follower is catching up. Verifying under the lock would hold up the partition's producers. */
     log_verify_if_cached(f->replica->log, f->found.slice.offset, request.max_bytes);
     request.caller_verifies = false;
+    replica_lock_to_read(f->replica);
     serve_locked(f, room, &request);
-    if (f->found.error || f->found.slice.len || !f->catches_up) return;
+    if (f->found.error || f->found.slice.len || !f->catches_up) return true;
 
     /* A worker reads them from the disk. If all partitions began at once, their verifications would expire
      * before their turn. One on a disk that hangs must not stop the others. */
     f->verifies_since_ms = verifies_since_ms;
     if (now_ms - verifies_since_ms < SLOW_VERIFICATION_MS) room->verifications--;
+    return true;
 }
 
 /* The follower may have newer metadata than this node. When that arrives, waiting fetches read again. */
@@ -130,15 +147,15 @@ static bool awaits_its_turn(const struct followed *f, const struct room *room) {
     return f->catches_up && has_only_records && !has_room_to_catch_up(room);
 }
 
-static void read_partition(struct follower_request *q, struct followed *f, struct room *room) {
+/* False: that takes a job. */
+static bool read_partition(struct follower_request *q, struct followed *f, struct room *room) {
     struct serve_answer *a = &f->found;
-    if (awaits_its_turn(f, room)) return;
+    if (awaits_its_turn(f, room)) return true;
 
-    if (!f->replica || a->error) followed_find(f); /* the replica may be gone, and another in its place */
-    if (f->replica)
-        read_replica(q, f, room);
-    else
+    if (!f->replica)
         a->high_watermark = a->last_stable = a->log_start = -1;
+    else if (!read_replica(q, f, room))
+        return false;
 
     /* Consumers that read from the follower see only what it knows to be committed. */
     bool mark_is_urgent =
@@ -159,31 +176,50 @@ static void read_partition(struct follower_request *q, struct followed *f, struc
             q->in_sync_bytes += a->slice.len;
         q->bytes += a->slice.len;
     }
+    return true;
 }
 
-/* True: the request is to be answered now. */
-static bool read_partitions(struct follower_request *q) {
-    struct loop *loop = q->request->net->loop;
-    int64_t allowed = catch_up_limit_bytes(&q->session->catch_up, q->max_bytes, loop_now(loop));
-    struct room room = {
-        .bytes = q->max_bytes,
-        .catch_up_bytes = allowed,
-        .verifications = VERIFICATIONS,
-        .min_one = true,
-    };
-    q->bytes = q->in_sync_bytes = 0;
-    q->at_once = false;
+static void read_unread(struct request *r) {
+    struct follower_request *q = r->state;
+    while (q->unread && read_partition(q, q->unread, &q->room)) q->unread = q->unread->next_active;
+}
 
-    bool hurry = follower_session_gather(q->session);
-    if (q->session->active) {
-        uint32_t away = loop_leave(loop);
-        for (struct followed *f = q->session->active; f; f = f->next_active) read_partition(q, f, &room);
-        loop_return(loop, away);
+static void answer_or_wait(struct request *r);
+
+static void on_job_done(struct request *r) {
+    struct follower_request *q = r->state;
+    ASSERT(!q->unread);
+    if (q->wait) fetch_wait_resume(q->wait);
+    answer_or_wait(r);
+}
+
+static void read_and_continue(struct follower_request *q) {
+    struct request *r = q->request;
+    q->catch_up_allowed = catch_up_limit_bytes(&q->session->catch_up, q->max_bytes, loop_now(r->net->loop));
+    q->room = (struct room){.bytes = q->max_bytes,
+                            .catch_up_bytes = q->catch_up_allowed,
+                            .verifications = VERIFICATIONS,
+                            .min_one = true};
+    q->bytes = q->in_sync_bytes = 0;
+    q->at_once = follower_session_gather(q->session);
+
+    /* A replica may be gone, and another in its place. */
+    for (struct followed *f = q->session->active; f; f = f->next_active)
+        if (!f->replica || f->found.error) followed_find(f);
+
+    q->unread = q->session->active;
+    q->in_job = false;
+    this_thread.hurries = true;
+    read_unread(r);
+    this_thread.hurries = false;
+    if (!q->unread) {
+        answer_or_wait(r);
+        return;
     }
 
-    /* However many bytes the follower waits for, it would get no more. */
-    bool is_limited = room.catch_up_bytes < allowed && !has_room_to_catch_up(&room);
-    return hurry || q->at_once || q->bytes >= q->min_bytes || is_limited;
+    q->in_job = true;
+    if (q->wait) fetch_wait_suspend(q->wait);
+    request_run_job(r, NULL, read_unread, on_job_done);
 }
 
 /* ---- answering ---- */
@@ -304,11 +340,11 @@ static int64_t find_deadline(const struct follower_request *q) {
 
 static void on_signal(struct request *r, bool expired) {
     struct follower_request *q = r->state;
-    if (read_partitions(q) || expired || q->woken) {
-        send_response(q);
-        return;
-    }
+    q->expired = expired;
+    read_and_continue(q);
+}
 
+static void keep_waiting(struct follower_request *q) {
     follower_session_settle(q->session, false);
     int64_t deadline = q->wakeable ? find_deadline(q) : q->deadline;
     if (deadline < q->deadline) {
@@ -347,6 +383,23 @@ static void wait_for_records(struct follower_request *q) {
 
     /* Records may have come since the partitions were read. */
     if (follower_session_wait(q->session, q->wait, how)) fetch_wait_signal(q->wait);
+}
+
+/* All partitions have been read. */
+static void answer_or_wait(struct request *r) {
+    struct follower_request *q = r->state;
+
+    /* However many bytes the follower waits for, it would get no more. */
+    bool is_limited = q->room.catch_up_bytes < q->catch_up_allowed && !has_room_to_catch_up(&q->room);
+    bool has_enough = q->at_once || q->bytes >= q->min_bytes || is_limited;
+    bool is_over = q->expired || q->woken || q->max_wait_ms <= 0 || !q->session->n;
+
+    if (has_enough || is_over)
+        send_response(q);
+    else if (q->wait)
+        keep_waiting(q);
+    else
+        wait_for_records(q);
 }
 
 void fetch_reject_whole(struct request *r, int16_t error) {
@@ -389,22 +442,14 @@ void follower_fetch(struct request *r, const struct fetch_request *in) {
     q->idle_until_ms = find_idle_until(q, in);
     replicas_broker_fetches(partitions->replicas, broker, now);
 
-    /* The session locks the logs of partitions that join or leave it. */
     int16_t error;
-    bool locks_logs = in->topics_n || in->forgotten_topics_data_n;
-    uint32_t left = locks_logs ? loop_leave(r->net->loop) : 0;
     q->session = follower_session_begin(partitions->follower_sessions, &r->conn->follower_session, in, broker,
                                         in->replica_state.replica_epoch, now, &q->full, &error);
-    if (locks_logs) loop_return(r->net->loop, left);
-
     if (!q->session) {
         fetch_reject_whole(r, error);
         return;
     }
 
     catch_up_limit_note_request(&q->session->catch_up, now);
-    if (read_partitions(q) || in->max_wait_ms <= 0 || !q->session->n)
-        send_response(q);
-    else
-        wait_for_records(q);
+    read_and_continue(q);
 }

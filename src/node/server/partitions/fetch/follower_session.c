@@ -16,7 +16,6 @@
 #include "node/server/node.h"
 #include "node/server/partitions/lookup.h"
 #include "node/server/partitions/partitions.h"
-#include "node/storage/log_lock.h"
 
 enum { FINAL_EPOCH = -1, INITIAL_EPOCH = 0, STALE_MS = 120000 };
 enum { BUSY = 1, DROPPED = 2 }; /* bits of a session's state */
@@ -49,10 +48,8 @@ static void wake_mark(struct waiter *w) {
 static void leave_replica(struct followed *f) {
     struct replica *p = f->replica;
     if (!p) return;
-    log_lock_to_read(p->log);
     replica_unwait(p, &f->at_end);
     replica_unwait(p, &f->at_mark);
-    log_unlock(p->log);
     replica_unref(p);
     f->replica = NULL;
 }
@@ -65,10 +62,8 @@ void followed_find(struct followed *f) {
     f->replica = replica_ref(p);
     f->at_end = (struct waiter){.wake = wake_end, .at_end = true};
     f->at_mark = (struct waiter){.wake = wake_mark};
-    log_lock_to_read(p->log);
     replica_wait(p, &f->at_end);
     replica_wait(p, &f->at_mark);
-    log_unlock(p->log);
 }
 
 static void free_followed(struct followed *f) {
@@ -180,7 +175,7 @@ static void free_session(struct follower_session *s) {
 
 static void free_slowly(struct job *j) { free_session(container_of(j, struct follower_session, job)); }
 
-/* On a worker: it locks the logs of all its partitions, and a loop must not wait for them. */
+/* On a worker, because it may have very many partitions. */
 static void let_go(struct follower_session *s) {
     struct workers *w = s->table->node->workers;
     s->job = (struct job){.work = free_slowly, .lane = s->table};
