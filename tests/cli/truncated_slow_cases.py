@@ -126,8 +126,9 @@ def consume_repeats_nothing_after_a_reset_to_the_start():
         equal(printed(), "0123456789a", "what was printed")
 
 
-@case(needs=())
-def consume_skips_nothing_if_a_reset_to_the_end_overtakes_its_seek():
+@contextlib.contextmanager
+def overtaken_seek():
+    """A reset to the end has overtaken the seek to the values a and b. Yields the functions of `consuming`."""
     with consuming("end") as (broker, proxy, process, write, printed):
         written = []
         wait_for(lambda: write("x") or written.append("x") or printed(), "it to begin")
@@ -140,10 +141,42 @@ def consume_skips_nothing_if_a_reset_to_the_end_overtakes_its_seek():
             write("ab")
             proxy.rewrite = reset = Reset(10 + len(written) + 1, after_check=True)
         wait_for(lambda: reset.has_landed, "the reset")
+        yield write, printed
 
+
+@case(needs=())
+def consume_skips_nothing_if_a_reset_to_the_end_overtakes_its_seek():
+    with overtaken_seek() as (write, printed):
         write("c")
         wait_for(lambda: "c" in printed(), "the last record")
         equal(printed().lstrip("x"), "yabc", "what was printed")
+
+
+@case(needs=())
+def consume_needs_no_further_record_to_notice_such_a_reset():
+    with overtaken_seek() as (_, printed):
+        wait_for(lambda: "b" in printed(), "the last record", 60)
+        equal(printed().lstrip("x"), "yab", "what was printed")
+
+
+@case(needs=())
+def members_of_groups_exit_when_their_topic_is_deleted():
+    """librdkafka 2.0 cannot destroy most such consumers. With six of them, one is nearly sure to be among those."""
+    with group(**{"auto.create.topics.enable": "false"}) as g, contextlib.ExitStack() as stack:
+        members = []
+        for name in "abcdef":
+            command = [ottla_binary(), "consume", "t", "-g", name, "-Xtopic.metadata.refresh.interval.ms=500", "-b", g.bootstrap]
+            members.append(stack.enter_context(bound.popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)))
+            stack.callback(members[-1].kill)
+        for member in members:
+            equal(member.stdout.read(20).replace("\n", ""), "0123456789", "the values")
+
+        with Connection(g.bootstrap) as connection:
+            equal(errors_in(connection.call("DeleteTopics", 5, topicNames=["t"], timeoutMs=30000)), {0}, "the deletion")
+        wait_for(lambda: all(member.poll() is not None for member in members), "all members to exit", 60)
+        for member in members:
+            message = member.stderr.read()
+            check(member.returncode == 1 and "Unknown" in message, f"exit status {member.returncode}: {message}")
 
 
 @case(needs=())

@@ -248,6 +248,7 @@ static void change_assignment(rd_kafka_t *rk, bool add, rd_kafka_topic_partition
 /* positions: where the consumer was in each partition that it has given up. */
 static void on_rebalance_alone(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_partition_list_t *list,
                                void *positions) {
+    if (kafka_is_abandoned()) return;
     bool add = err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
     if (!add) rdk()->position(rk, list);
 
@@ -269,6 +270,7 @@ void console_keep_positions(rd_kafka_conf_t *conf, rd_kafka_topic_partition_list
 
 static void on_rebalance(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_partition_list_t *list,
                          void *opaque) {
+    if (kafka_is_abandoned()) return;
     struct console_rebalance *b = opaque;
     bool add = err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
     change_assignment(rk, add, list);

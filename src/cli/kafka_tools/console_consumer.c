@@ -152,8 +152,8 @@ static bool read_all(struct tool_run *r, const struct console_format *f,
     bool chosen = ok;
     long n = ok ? consume(r, &topics, f, &ok) : 0;
     console_unsubscribe(&topics);
-    rdk()->consumer_close(rk);
-    rdk()->destroy(rk);
+    kafka_close_consumer(rk);
+    kafka_destroy_consumer(rk);
     fflush(stdout);
     if (chosen) fprintf(stderr, "Processed a total of %ld messages\n", n);
     return ok;

@@ -139,8 +139,8 @@ static bool run(struct tool_run *r) {
     console_unsubscribe(&topics);
     if (ok && !p.o.details) print_total(&p, clock_wall_ms());
     fflush(stdout);
-    rdk()->consumer_close(rk);
-    rdk()->destroy(rk);
+    kafka_close_consumer(rk);
+    kafka_destroy_consumer(rk);
     return ok;
 }
 

@@ -252,10 +252,8 @@ static bool run(struct tool_run *r) {
     if (l.consumer) l.producer = create(&l, RD_KAFKA_PRODUCER);
     bool ok = l.producer && assign(&l, topic, n) && loop(&l, topic, tool_number(r, "num-records", 0));
     if (l.producer) rdk()->destroy(l.producer);
-    if (l.consumer) {
-        rdk()->consumer_close(l.consumer);
-        rdk()->destroy(l.consumer);
-    }
+    kafka_close_consumer(l.consumer);
+    kafka_destroy_consumer(l.consumer);
     free(l.sample.key);
     free(l.sample.value);
     free(l.sample.header_key);

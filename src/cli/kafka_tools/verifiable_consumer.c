@@ -192,10 +192,10 @@ static bool run(struct tool_run *r) {
     if (ok) ok = consume(c);
     bool asked = kafka_interrupted();
     if (asked) verifiable_event("shutdown_requested");
-    rdk()->consumer_close(c->rk);
+    kafka_close_consumer(c->rk);
     verifiable_event("shutdown_complete");
     if (!asked) verifiable_event("shutdown_requested");
-    rdk()->destroy(c->rk);
+    kafka_destroy_consumer(c->rk);
     return ok;
 }
 

@@ -377,8 +377,8 @@ static int begin(struct bench *b, struct cli *c, struct admin *a, int64_t count)
 
 static int end(struct bench *b, struct admin *a, int status) {
     progress_end(&b->progress);
-    if (b->consumer) rdk()->consumer_close(b->consumer);
-    if (b->consumer) rdk()->destroy(b->consumer);
+    kafka_close_consumer(b->consumer);
+    kafka_destroy_consumer(b->consumer);
     if (b->producer) rdk()->destroy(b->producer);
     if (b->own_topic && !cli_has(b->c, "keep")) delete_topic(b, a);
     if (b->own_topic && cli_has(b->c, "keep")) fprintf(stderr, "kept topic %s\n", b->own_topic);

@@ -196,6 +196,7 @@ static int begin_partitions(struct consumer *k, rd_kafka_topic_partition_list_t 
 
 static void on_rebalance(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_partition_list_t *list,
                          void *opaque) {
+    if (kafka_is_abandoned()) return;
     struct consumer *k = opaque;
     bool add = err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
     if (!k->is_closing && !k->rebalance_status) k->rebalance_status = write_out(k);
@@ -488,11 +489,11 @@ static int consume(struct cli *c) {
     k.is_closing = true;
     consume_positions_remove(k.positions, NULL);
     if (k.group)
-        rdk()->consumer_close(k.rk);
+        kafka_close_consumer(k.rk);
     else
         stop_partitions(&k);
 out:
-    if (k.rk) rdk()->destroy(k.rk);
+    kafka_destroy_consumer(k.rk);
     consume_positions_free(k.positions);
     rdk()->topic_partition_list_destroy(k.started);
     record_schemas_free(k.schemas);

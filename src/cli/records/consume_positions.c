@@ -26,6 +26,7 @@ struct place {
     int64_t written;            /* what a group commits; -1: nothing */
     int64_t trusted_end;        /* invariant 1 */
     int64_t gap_offset;         /* `next`, if it was sought again because a later record came; or -1 */
+    int64_t silent_offset;      /* `next`, if it was sought again because no record came; or -1 */
     struct log_history history; /* in history_bytes */
     uint8_t *history_bytes;
     struct uuid topic_id;         /* the topic that this history belongs to; zero: not known */
@@ -299,6 +300,19 @@ static bool may_have_jumped(const struct place *place, const rd_kafka_message_t 
     return place->has_sought && m->offset > place->next && place->next != place->gap_offset;
 }
 
+/* After a reset to the end has overtaken a seek, nothing comes until somebody writes again. Markers and open
+ * transactions look the same, so each offset gets only one more seek. */
+static void repeat_silent_seeks(struct consume_positions *ps) {
+    vec_each (place, &ps->places) {
+        bool is_behind = place->is_answered && place->history.bytes.len && place->next < place->trusted_end;
+        bool is_silent = place->has_sought && !place->has_ended && !place->must_seek;
+        if (!is_behind || !is_silent || place->next == place->silent_offset) continue;
+
+        place->silent_offset = place->next;
+        place->must_seek = true;
+    }
+}
+
 bool consume_positions_doubt(struct consume_positions *ps, const rd_kafka_message_t *m) {
     const struct place *place = ps->can_ask ? place_of(ps, m) : NULL;
     if (!place) return false;
@@ -313,6 +327,8 @@ int consume_positions_check(struct consume_positions *ps, const rd_kafka_message
     if (!ps->can_ask) return 0;
 
     int status = ask_leaders(ps);
+    if (!m) repeat_silent_seeks(ps);
+
     struct place *place = m ? place_of(ps, m) : NULL;
     if (place && !place->is_answered)
         vec_each (other, &ps->places) other->is_excused = true;
@@ -348,7 +364,7 @@ void consume_positions_take(struct consume_positions *ps, const rd_kafka_message
         place->next = m->offset + 1;
         place->has_record = true;
         place->has_sought = false;
-        place->gap_offset = -1;
+        place->gap_offset = place->silent_offset = -1;
     }
 }
 
@@ -376,7 +392,8 @@ int consume_positions_add(struct consume_positions *ps, rd_kafka_topic_partition
                               .leader.partition = p->partition,
                               .next = p->offset,
                               .written = -1,
-                              .gap_offset = -1};
+                              .gap_offset = -1,
+                              .silent_offset = -1};
         if (p->offset >= 0)
             place.start = reader_position_of_commit(p->offset, -1,
                                                     (struct kstr){p->metadata, (int32_t)p->metadata_size});

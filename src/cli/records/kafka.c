@@ -1,12 +1,15 @@
 #include "cli/records/kafka.h"
 
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
 
 #include "base/io/clock.h"
+#include "base/io/thread.h"
+#include "base/mem.h"
 #include "base/strbuf.h"
 #include "cli/admin.h"
 #include "cli/client_config.h"
@@ -234,6 +237,73 @@ rd_kafka_t *kafka_create(rd_kafka_type_t type, rd_kafka_conf_t *conf) {
     }
     return rk;
 }
+
+enum {
+    CLOSE_MS = 30000, /* as in Java's consumer: the last commit may need a new coordinator */
+    DESTROY_MS = 2000,
+};
+
+struct timed_call {
+    void (*function)(rd_kafka_t *rk);
+    rd_kafka_t *rk;
+    struct mutex lock;
+    struct cond returned;
+    bool has_returned;
+};
+
+/* Global, because a callback asks for it when its own state may be gone. */
+static atomic_bool abandoned;
+
+static void *timed_call_main(void *arg) {
+    struct timed_call *call = arg;
+    call->function(call->rk);
+
+    mutex_lock(&call->lock);
+    call->has_returned = true;
+    cond_signal(&call->returned);
+    mutex_unlock(&call->lock);
+    return NULL;
+}
+
+static bool await_return(struct timed_call *call, int limit_ms) {
+    int64_t deadline_ns = clock_mono_ns() + limit_ms * INT64_C(1000000);
+    mutex_lock(&call->lock);
+    while (!call->has_returned && cond_wait_until(&call->returned, &call->lock, deadline_ns)) continue;
+    bool has_returned = call->has_returned;
+    mutex_unlock(&call->lock);
+    return has_returned;
+}
+
+static void call_within(int limit_ms, void (*function)(rd_kafka_t *rk), rd_kafka_t *rk) {
+    if (!rk || abandoned) return;
+    struct timed_call *call = xmalloc(sizeof *call);
+    *call = (struct timed_call){.function = function, .rk = rk};
+    mutex_init(&call->lock);
+    cond_init(&call->returned);
+
+    struct thread thread;
+    if (thread_start(&thread, "closer", 0, timed_call_main, call)) {
+        function(rk);
+    } else if (await_return(call, limit_ms)) {
+        thread_join(&thread);
+    } else {
+        abandoned = true;
+        return; /* the thread keeps `call` */
+    }
+
+    cond_destroy(&call->returned);
+    mutex_destroy(&call->lock);
+    free(call);
+}
+
+static void close_consumer(rd_kafka_t *rk) { rdk()->consumer_close(rk); }
+
+void kafka_close_consumer(rd_kafka_t *rk) { call_within(CLOSE_MS, close_consumer, rk); }
+void kafka_destroy_consumer(rd_kafka_t *rk) {
+    if (rk) call_within(DESTROY_MS, rdk()->destroy, rk);
+}
+
+bool kafka_is_abandoned(void) { return abandoned; }
 
 /* The name by which the ACLs know this client, in the arena. NULL: only the broker can tell, as for a
  * certificate or a token. */

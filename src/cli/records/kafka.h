@@ -41,6 +41,13 @@ int kafka_read_ahead(struct cli *c, rd_kafka_conf_t *conf);
 int kafka_conf(struct cli *c, rd_kafka_conf_t **conf);
 /* Always takes ownership of conf. A producer must not be transactional. NULL after one line. */
 rd_kafka_t *kafka_create(rd_kafka_type_t type, rd_kafka_conf_t *conf);
+/* consumer_close and destroy, for the end of a command. Once a topic has been deleted, librdkafka 2.0 may
+ * never return from either. So they run on another thread, as do the callbacks, and after a time limit the
+ * rest is left to the process's exit. rk may be NULL. */
+void kafka_close_consumer(rd_kafka_t *rk);
+void kafka_destroy_consumer(rd_kafka_t *rk);
+/* Has one of them reached its limit? Then a callback must not use the command's state, which may be freed. */
+bool kafka_is_abandoned(void);
 /* Prints the error of an event or a callback if it is fatal; librdkafka repairs the others itself. */
 void kafka_tell_fatal(rd_kafka_t *rk, rd_kafka_resp_err_t err);
 /* The number of partitions of a topic, or -1 after one line. create: lets the cluster create a missing topic,
