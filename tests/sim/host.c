@@ -17,16 +17,31 @@ bool sim_host_leads(const struct sim_host *h) { return h->leader && !h->leader->
 
 /* ---- what the runtime asks for ---- */
 
-static int16_t append(void *arg, int32_t partition, const struct coord_batch *b, int64_t *next,
-                      bool *committed) {
+struct appended {
+    struct mail mail; /* first */
+    struct coord_batch *batch;
+};
+
+static void on_appended(struct mail *m) {
+    struct coord_batch *batch = ((struct appended *)m)->batch;
+    free(m);
+    coord_appended(batch);
+}
+
+static int16_t append(void *arg, int32_t partition, struct coord_batch *b) {
     struct sim_node *n = arg;
     struct sim_host *h = n->host;
     if (n->dead || n != h->leader || sim_host_point(h, "append")) return KERR_NOT_LEADER_OR_FOLLOWER;
-    int16_t error = sim_log_append(&h->log, b->leader_epoch, b->bytes, b->n, next, committed);
-    if (error) sim_note(h->sim, "%s: append fails: %s", h->name, kerr_name(error));
-    if (!error) sim_host_point(h, "appended");
-    if (h->hasty) *committed = true;
-    return error;
+
+    b->error = sim_log_append(&h->log, b->leader_epoch, b->bytes, b->n, &b->next, &b->committed);
+    if (b->error) sim_note(h->sim, "%s: append fails: %s", h->name, kerr_name(b->error));
+    if (!b->error) sim_host_point(h, "appended");
+    if (h->hasty) b->committed = true;
+
+    struct appended *done = xmalloc(sizeof *done);
+    *done = (struct appended){{.deliver = on_appended}, b};
+    loop_post(n->loop, &done->mail);
+    return KERR_NONE;
 }
 
 static size_t max_batch(void *arg, int32_t partition) { return MAX_BATCH; }

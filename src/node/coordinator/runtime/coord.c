@@ -35,7 +35,6 @@ struct coord *coord_create(struct loop *loop, struct workers *workers, const str
         .loop = loop, .workers = workers, .config = config, .ops = *ops, .seed = seed, .kind = config->kind};
     atomic_init(&c->partitions_wanted, partitions);
     c->timer.on_due = on_timer;
-    c->release.deliver = coord_release_held;
     c->codec = codec_create();
     c->self = c;
     coord_form_team(&c->self, 1);
@@ -95,6 +94,8 @@ static void arm(struct coord *c) {
 }
 
 void coord_partition_set_due(struct coord_partition *p) {
+    if (p->writes) return; /* the end of the write calls this again */
+
     struct coord *c = p->coord;
     int64_t at = p->retry_at, before = heap_min(&c->due) ? heap_min(&c->due)->key : INT64_MAX;
     if (p->state == COORD_ACTIVE) at = c->kind->deadline(p->shard);
@@ -110,24 +111,29 @@ void coord_partition_set_due(struct coord_partition *p) {
     if ((heap_min(&c->due) ? heap_min(&c->due)->key : INT64_MAX) != before) arm(c);
 }
 
+static void run_timers(struct coord_partition *p) {
+    struct coord *c = p->coord;
+    struct shard_result r;
+
+    coord_expire_waits(p, loop_now(c->loop));
+    if (c->kind->tick(p->shard, coord_now(c), &r)) coord_finish_step(p, NULL, &r);
+    coord_partition_set_due(p);
+}
+
+static void hold_timers(struct coord_partition *p);
+
 static void on_timer(struct timer *t) {
     struct coord *c = container_of(t, struct coord, timer);
     int64_t now = loop_now(c->loop);
     struct heap_node *n;
-    struct shard_result r;
     for (int i = 0; i < TICKS && (n = heap_min(&c->due)) && n->key <= now; i++) {
         struct coord_partition *p = container_of(n, struct coord_partition, due);
-        if (p->writes) {
-            heap_remove(&c->due, &p->due); /* until it has written */
-            continue;
-        }
-        if (p->state == COORD_LOADING) {
+        if (p->writes)
+            hold_timers(p);
+        else if (p->state == COORD_LOADING)
             coord_load_again(p);
-            continue;
-        }
-        coord_expire_waits(p, now);
-        if (c->kind->tick(p->shard, coord_now(c), &r)) coord_finish_step(p, NULL, &r);
-        coord_partition_set_due(p);
+        else
+            run_timers(p);
     }
     /* Much may be due at once, for instance very many transactional ids that expire: requests come first. */
     if ((n = heap_min(&c->due)) && n->key <= now)
@@ -138,14 +144,14 @@ static void on_timer(struct timer *t) {
 
 bool coord_catch_up(struct coord *c) {
     for (int32_t i = 0; i < c->cap; i++)
-        if (c->partitions[i] && !c->partitions[i]->writes) coord_partition_set_due(c->partitions[i]);
+        if (c->partitions[i]) coord_partition_set_due(c->partitions[i]);
     const struct heap_node *n = heap_min(&c->due);
     return !c->writing && (!n || n->key > loop_now(c->loop));
 }
 
 /* ---- news about partitions and topics ---- */
 
-enum news_kind { NEWS_ELECTED, NEWS_RESIGNED, NEWS_COMMITTED, NEWS_TOPICS, NEWS_METADATA };
+enum news_kind { NEWS_ELECTED, NEWS_RESIGNED, NEWS_COMMITTED, NEWS_TOPICS, NEWS_METADATA, NEWS_TIMERS };
 
 struct news {
     struct mail mail;
@@ -167,11 +173,29 @@ static struct news *news(struct coord *c, enum news_kind kind) {
     return m;
 }
 
+/* On a slow disk, one write may follow another without a gap. So timers wait for their turn among the
+ * letters. */
+static void hold_timers(struct coord_partition *p) {
+    heap_remove(&p->coord->due, &p->due);
+    if (p->holds_timers) return;
+
+    struct news *m = news(p->coord, NEWS_TIMERS);
+    m->partition = p->index;
+    p->holds_timers = coord_partition_hold(p, &m->mail);
+    ASSERT(p->holds_timers);
+}
+
+static void run_held_timers(struct coord_partition *p) {
+    int64_t now = loop_now(p->coord->loop);
+    p->holds_timers = false;
+    for (int i = 0; i < TICKS && !p->writes && heap_has(&p->due) && p->due.key <= now; i++) run_timers(p);
+}
+
 /* Is the letter for another partition, or must this one get it later? */
 static bool passes(struct coord *c, const struct news *m, int32_t i) {
     struct coord_partition *p = c->partitions[i];
     if (!p || p->state != COORD_ACTIVE || (m->partition >= 0 && m->partition != i)) return true;
-    if (m->partition >= 0 || (!p->writes && !p->held)) return false;
+    if (m->partition >= 0 || !p->writes) return false;
     struct news *later = news(c, m->kind);
     later->partition = i;
     if (m->kind == NEWS_TOPICS) later->topics = shard_topics_ref(m->topics);
@@ -219,6 +243,9 @@ static void on_news(struct mail *mail) {
         break;
     case NEWS_TOPICS: forget_topics(c, m); break;
     case NEWS_METADATA: take_image(c, m); break;
+    case NEWS_TIMERS:
+        if (p && p->state == COORD_ACTIVE) run_held_timers(p);
+        break;
     }
     shard_topics_free(m->topics);
     free(m);

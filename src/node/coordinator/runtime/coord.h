@@ -3,8 +3,8 @@
  * shard, appends what a step writes as one batch, and answers when that is committed.
  * Source: CoordinatorRuntime, CoordinatorLoaderImpl.
  *
- * Everything runs on one loop, except that a worker reads the log during a load. Functions marked [any] may
- * be called from every thread; they only post.
+ * Everything runs on one loop, which never waits for a log: a worker reads it during a load, and an append
+ * reports its end later. Functions marked [any] may be called from every thread; they only post.
  *
  * Several runtimes of one kind, each on its own loop, can form a team. Partition p then belongs to member
  * p modulo their number, and the functions marked [any] act on the whole team. "Coordinator's thread" means
@@ -36,6 +36,7 @@ struct coord_config {
     bool check;                      /* the invariants of shards after each step: for simulations */
 };
 
+/* A batch to append. It belongs to coord_log_ops.append until coord_appended. */
 struct coord_batch {
     uint8_t *bytes;
     size_t n;
@@ -44,16 +45,19 @@ struct coord_batch {
     bool transactional;
     /* for a transactional batch: the caller vouches that its partition is in the transaction */
     uint64_t guard;
+
+    /* The outcome. */
+    int16_t error;  /* a Kafka error code; NOT_LEADER_OR_FOLLOWER if the leader epoch is another one */
+    int64_t next;   /* the offset after the batch */
+    bool committed; /* false: coord_committed() will follow, or has been called meanwhile */
 };
 
 /* The operations on partitions that the runtime needs. */
 struct coord_log_ops {
     void *arg;
-    /* Coordinator's thread; others may run the loop meanwhile (loop_leave). Appends one batch as the leader:
-     * 0, or a Kafka error code; NOT_LEADER_OR_FOLLOWER if the leader epoch is another one. *next: the offset
-     * after the batch. *committed: whether it is committed already; if not, coord_committed() will follow. */
-    int16_t (*append)(void *arg, int32_t partition, const struct coord_batch *batch, int64_t *next,
-                      bool *committed);
+    /* Coordinator's thread. Begins to append one batch as the leader, and returns 0: coord_appended()
+     * follows, but not from within. Or it refuses the batch with a Kafka error code. */
+    int16_t (*append)(void *arg, int32_t partition, struct coord_batch *batch);
     /* Coordinator's thread: the most bytes that a batch may have (max.message.bytes). */
     size_t (*max_batch)(void *arg, int32_t partition);
     /* Worker. Appends whole batches from `offset` on (-1: from the log's start) to `to`, nothing at the log's
@@ -64,8 +68,8 @@ struct coord_log_ops {
      * one.
      */
     const void *(*lane)(void *arg, int32_t partition);
-    /* Coordinator's thread, likewise. Is everything before `offset` committed? If not, coord_committed() will
-     * follow when it is. NULL: whatever can be read is committed. */
+    /* Worker. Is everything before `offset` committed? If not, coord_committed() will follow when it is.
+     * NULL: whatever can be read is committed. */
     bool (*committed)(void *arg, int32_t partition, int64_t offset);
     /* Worker: up to where the log is known to be committed. Only with `committed`. */
     int64_t (*high_watermark)(void *arg, int32_t partition);
@@ -115,6 +119,7 @@ struct coord_op {
     struct mail mail;
     struct coord *coord;
     struct coord_siblings *siblings; /* NULL: no other thread shares its arena */
+    int32_t next_partition;          /* where an op for all partitions continues */
     bool answered;
     int64_t submitted_ns;
 };
@@ -125,11 +130,11 @@ struct coord *coord_create(struct loop *loop, struct workers *workers, const str
 /* Call before anything else is done with the members. The array is borrowed. Their shards may use an op's
  * arena only during its step, unless that op was submitted alone. */
 void coord_form_team(struct coord *const *members, int n);
-/* On the loop's thread, or after it has ended; loads must have ended. Waiting requests are answered with
- * NOT_COORDINATOR. */
+/* On the loop's thread, or after it has ended; loads and writes must have ended. Waiting requests are
+ * answered with NOT_COORDINATOR. */
 void coord_destroy(struct coord *c);
 /* Loop's thread: the same, but only gives up all partitions; later requests are answered with
- * NOT_COORDINATOR. true: no load is running any more, so coord_destroy may follow. */
+ * NOT_COORDINATOR. true: no load or write is running any more, so coord_destroy may follow. */
 bool coord_stop(struct coord *c);
 
 /* [any] The partition that a key belongs to. */
@@ -144,6 +149,8 @@ void coord_set_partitions(struct coord *c, int32_t partitions);
  * partition. */
 void coord_elected(struct coord *c, int32_t partition, int32_t leader_epoch);
 void coord_resigned(struct coord *c, int32_t partition);
+/* Coordinator's thread: the append has ended, and the batch has its outcome. */
+void coord_appended(struct coord_batch *batch);
 /* [any] The log's high watermark is at `offset`. */
 void coord_committed(struct coord *c, int32_t partition, int64_t offset);
 /* [any] Topics were deleted. Copies its arguments. */

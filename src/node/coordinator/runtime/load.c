@@ -148,18 +148,21 @@ static void loaded(struct mail *m) {
         LOG_INFO("coord", "%s-%d: loaded %lld records, %lld %s in %lld ms", c->kind->topic, p->index,
                  (long long)p->loaded_records, (long long)c->kind->count(p->shard), c->kind->things,
                  (long long)(loop_now(c->loop) - p->load_began_ms));
-    coord_partition_set_due(p);
+}
+
+void coord_load_submit(struct coord_partition *p, void (*work)(struct job *j), void (*done)(struct mail *m)) {
+    const struct coord_log_ops *ops = &p->coord->ops;
+    p->load = (struct job){.work = work, .reply_to = p->coord->loop, .mail.deliver = done};
+    if (ops->lane) p->load.lane = ops->lane(ops->arg, p->index);
+    workers_submit(p->coord->workers, &p->load);
 }
 
 void coord_load_start(struct coord_partition *p) {
     ASSERT(p->state == COORD_LOADING);
-    const struct coord_log_ops *ops = &p->coord->ops;
-    p->load = (struct job){.work = load, .reply_to = p->coord->loop, .mail.deliver = loaded};
-    if (ops->lane) p->load.lane = ops->lane(ops->arg, p->index);
     p->loaded_records = 0;
     p->load_began_ms = loop_now(p->coord->loop);
     p->load_ahead_ms = clock_ahead_ms();
     p->load_wall_ms = loop_wall(p->coord->loop);
     p->coord->loading++;
-    workers_submit(p->coord->workers, &p->load);
+    coord_load_submit(p, load, loaded);
 }

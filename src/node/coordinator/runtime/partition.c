@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/container_of.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/wire/kerr.h"
@@ -54,44 +53,38 @@ void coord_partition_begin_write(struct coord_partition *p) {
 
 void coord_partition_end_write(struct coord_partition *p) {
     struct coord *c = p->coord;
+    int32_t index = p->index;
+    struct mail *held = p->held, **last_held = p->last_held;
+
+    ASSERT(p->writes);
     p->writes = false;
+    p->held = NULL;
     c->writing--;
-    if (!p->held || c->releases) return;
-    c->releases = true;
-    loop_post(c->loop, &c->release);
+    coord_partition_set_due(p);
+
+    /* A letter may close the partition, open it again, or begin the next write. */
+    while (held && !(p && p->writes)) {
+        struct mail *m = held;
+        held = m->next;
+        m->deliver(m);
+        p = c->partitions[index];
+    }
+    if (!held) return;
+
+    /* The rest continues to wait, ahead of what the last letter has added. */
+    if (!p->held) p->last_held = last_held;
+    *last_held = p->held;
+    p->held = held;
 }
 
 bool coord_partition_hold(struct coord_partition *p, struct mail *m) {
-    if (!p) return false;
-    bool is_next = m == p->coord->released;
-    if (is_next) p->coord->released = NULL;
-    if (!p->writes && (!p->held || is_next)) return false;
+    if (!p || !p->writes) return false;
+
     if (!p->held) p->last_held = &p->held;
     m->next = NULL;
     *p->last_held = m;
     p->last_held = &m->next;
     return true;
-}
-
-static struct mail *take_held(struct coord_partition *p) {
-    struct mail *first = p->held;
-    p->held = NULL;
-    return first;
-}
-
-void coord_release_held(struct mail *m) {
-    struct coord *c = container_of(m, struct coord, release);
-    c->releases = false;
-    for (int32_t i = 0; i < c->cap; i++) {
-        struct coord_partition *p = c->partitions[i];
-        struct mail *held = p && !p->writes ? take_held(p) : NULL;
-        for (struct mail *next; held; held = next) {
-            next = held->next;
-            c->released = held;
-            held->deliver(held);
-            c->released = NULL;
-        }
-    }
 }
 
 /* ---- life ---- */
@@ -141,16 +134,12 @@ void coord_partition_close(struct coord_partition *p) {
         if (c->kind->count(p->shard)) LOG_INFO("coord", "%s-%d: unloaded", c->kind->topic, p->index);
     }
     coord_partition_set_state(p, COORD_FAILED);
-    ASSERT(!p->waiting);
+    ASSERT(!p->waiting && !p->held);
     coord_release_reads(p);
     coord_partition_set_due(p);
     ASSERT(!heap_has(&p->due));
     coord_measure_state(c->config->measures, COORD_FAILED, -1);
     c->partitions[p->index] = NULL;
-    for (struct mail *held = take_held(p), *next; held; held = next) {
-        next = held->next;
-        loop_post(c->loop, held);
-    }
     c->kind->destroy(p->shard);
     old_keys_free(&p->old_keys);
     free(p);

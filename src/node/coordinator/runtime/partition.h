@@ -6,9 +6,12 @@
 #include "base/arena.h"
 #include "base/heap.h"
 #include "base/io/worker.h"
+#include "kafka/record/batch.h"
 #include "node/coordinator/runtime/coord.h"
 #include "node/coordinator/runtime/measures.h"
 #include "node/coordinator/runtime/old_keys.h"
+
+enum { COORD_MARKER_BYTES = 128 };
 
 enum coord_state {
     COORD_LOADING, /* a worker reads the log; requests: COORDINATOR_LOAD_IN_PROGRESS */
@@ -25,6 +28,18 @@ struct coord_wait {
     int16_t error;
     void *response;
     int64_t since_ns; /* coord_measures.commit */
+};
+
+/* The step or marker whose records are being appended, one batch at a time. */
+struct coord_write {
+    struct coord_op *op;           /* NULL: there is no request to answer */
+    struct shard_result step;      /* has no records if op is a marker */
+    struct shard_record *extended; /* owned: step.records, if old keys have added to them; else NULL */
+    int32_t at, end;               /* the records that are in `batch` */
+    struct batch_builder builder;
+    struct coord_batch batch;
+    int64_t since_ns; /* coord_measures.append */
+    uint8_t marker[COORD_MARKER_BYTES];
 };
 
 struct coord_partition {
@@ -45,10 +60,13 @@ struct coord_partition {
     struct coord_wait *due_first; /* the first of them that still has a deadline; NULL: none has */
     struct heap_node due;         /* its node in the heap coord->due */
     struct job load;
-    /* Its records are being written; if the disk hangs, others run the loop meanwhile. The shard belongs to
-     * the writer, and letters about the partition are held until it is done (coord_partition_hold). */
+    /* It waits for its log. The shard is in the middle of a step, so letters about the partition are held,
+     * and only then (coord_partition_hold). */
     bool writes;
+    struct coord_write write;
     struct mail *held, **last_held;
+    bool holds_timers;      /* one of the held letters runs its timers */
+    bool is_load_committed; /* the worker's answer to coord_ask_committed */
     int load_result;
     int64_t loaded_records, load_began_ms, load_ahead_ms, load_wall_ms;
     /* when to try a load again: monotonic, INT64_MAX: no load waits; and how long to wait the next time */
@@ -69,9 +87,6 @@ struct coord {
     uint64_t seed;
     struct coord_partition **partitions; /* by index; NULL: not led */
     int32_t cap, loading, writing;       /* loading: number of running loads and jobs */
-    struct mail release;                 /* delivers what partitions have held */
-    const struct mail *released;         /* the one that it is delivering */
-    bool releases;                       /* it is on its way */
     _Atomic bool stopped;                /* checked by loads */
     struct heap due;                     /* partitions by their next deadline */
     struct timer timer;
@@ -90,10 +105,9 @@ void coord_partition_open(struct coord *c, int32_t index, int32_t leader_epoch);
 void coord_partition_create_shard(struct coord_partition *p);
 void coord_partition_close(struct coord_partition *p);
 void coord_partition_set_due(struct coord_partition *p);
-/* Around an append: others may run the loop in between. */
+/* Around an append. The end delivers the letters that were held, which may free the partition. */
 void coord_partition_begin_write(struct coord_partition *p);
 void coord_partition_end_write(struct coord_partition *p);
-void coord_release_held(struct mail *m);
 /* Call it first when a message about p is delivered (p may be NULL). True: the message will be
  * delivered again, after those that came before it. */
 bool coord_partition_hold(struct coord_partition *p, struct mail *m);
@@ -103,6 +117,8 @@ void coord_partition_set_state(struct coord_partition *p, enum coord_state state
 
 /* load.c */
 void coord_load_start(struct coord_partition *p);
+/* Runs p->load on a worker of the log's disk, and then `done` on the loop. */
+void coord_load_submit(struct coord_partition *p, void (*work)(struct job *j), void (*done)(struct mail *m));
 /* It is time to try a load again. */
 void coord_load_again(struct coord_partition *p);
 
@@ -110,12 +126,13 @@ void coord_load_again(struct coord_partition *p);
 void coord_job_start(struct coord_partition *p, struct shard_job *work);
 
 /* write.c */
-/* Appends what a step wrote, and answers or lets the answer wait. op NULL: there is no request to answer. */
+/* Appends what a step wrote, and then answers or lets the answer wait. op NULL: there is no request to
+ * answer. The partition may still write when this returns. */
 void coord_finish_step(struct coord_partition *p, struct coord_op *op, struct shard_result *r);
 /* Appends a marker and applies it. */
 void coord_write_marker(struct coord_partition *p, struct coord_op *op);
 void coord_on_committed(struct coord_partition *p, int64_t offset);
-/* The partition was loaded up to p->written: how much of that is committed? */
+/* The partition was loaded up to p->written: is that committed? It counts as a write until it knows. */
 void coord_ask_committed(struct coord_partition *p);
 void coord_expire_waits(struct coord_partition *p, int64_t now_ms);
 void coord_fail_waits(struct coord_partition *p, int16_t error);

@@ -101,7 +101,7 @@ static bool is_loading(const struct coord_partition *p) {
     return p && p->state == COORD_LOADING && (!p->resigned || p->again >= 0);
 }
 
-/* Others see a write only if it takes long: then another thread runs the loop. */
+/* Requests meet a write only on a slow disk: a quick one is done before the loop reads its next letter. */
 static bool is_busy(const struct coord_partition *p) { return is_loading(p) || (p && p->writes); }
 
 /* Another broker has probably taken over, but this partition learns that only after its write. */
@@ -135,22 +135,20 @@ static void to_partition(struct coord *c, struct coord_op *op, int32_t index) {
 }
 
 /* Asks all partitions. If one is still loading, the answer would be incomplete, so it is an error. Such steps
- * write nothing. The op visits each member of the team in turn, and carries the response so far. */
+ * write nothing. The op visits each member of the team in turn, and carries the response so far. It also
+ * keeps its place while it waits for a write, because there may be no moment at which no partition writes. */
 static void ask_all(struct coord *c, struct coord_op *op) {
-    for (int32_t i = 0; i < c->cap; i++) {
-        struct coord_partition *p = c->partitions[i];
-        if (p && p->writes && !should_look_elsewhere(p, op) && waits_for_write(p, op)) return;
-    }
-
     coord_lock_arena(op);
-    void *all = c->rank ? (void *)(uintptr_t)op->response : c->kind->none(op);
+    void *all = c->rank || op->next_partition ? (void *)(uintptr_t)op->response : c->kind->none(op);
     bool ok = all;
-    for (int32_t i = 0; ok && i < c->cap; i++) {
-        struct coord_partition *p = c->partitions[i];
+    for (; ok && op->next_partition < c->cap; op->next_partition++) {
+        struct coord_partition *p = c->partitions[op->next_partition];
         struct shard_result r = {0};
         if (is_busy(p)) {
             coord_unlock_arena(op);
-            coord_answer_error(op, KERR_COORDINATOR_LOAD_IN_PROGRESS);
+            op->response = all;
+            if (should_look_elsewhere(p, op) || !waits_for_write(p, op))
+                coord_answer_error(op, KERR_COORDINATOR_LOAD_IN_PROGRESS);
             return;
         }
         if (!p || p->state != COORD_ACTIVE) continue;
@@ -161,6 +159,7 @@ static void ask_all(struct coord *c, struct coord_op *op) {
         ok = !r.error && r.response && c->kind->merge(op, &all, r.response);
     }
     coord_unlock_arena(op);
+    op->next_partition = 0;
     if (!ok || c->rank + 1 == c->team_n) {
         coord_answer(op, ok ? all : NULL);
         return;
@@ -232,6 +231,7 @@ void coord_submit(struct coord *c, struct coord_op *ops, int32_t n) {
         bool has_choice = c->team_n > 1 && find_partition(c, op, &partition);
         op->coord = has_choice ? coord_owner(c, partition) : c->team[0];
         op->siblings = siblings;
+        op->next_partition = 0;
         op->mail.deliver = on_submitted;
         op->submitted_ns = coord_measure_submit(op->coord->config->measures);
         loop_post(op->coord->loop, &op->mail);

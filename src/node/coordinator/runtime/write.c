@@ -8,10 +8,13 @@
  *     leaves at once.
  *  4. What a new leader finds at the end of the log may have been acknowledged. So reads of committed state
  *     wait until that is committed, but not for long: while the log cannot be replicated, they return what
- *     was committed before. */
+ *     was committed before.
+ *  5. A partition appends one batch at a time. From a step to the replay of its last batch nothing else
+ *     touches the shard, so the step's records stay valid. */
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/record/batch.h"
@@ -19,10 +22,9 @@
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/runtime/partition.h"
 
-enum { MARKER_BYTES = 128 };
 enum { READ_WAIT_SHARE = 5 }; /* reads wait for a fifth of the time that a write may take */
 
-/* ---- append ---- */
+/* ---- batches ---- */
 
 static size_t size_of(const struct shard_record *r) {
     return 32 + (size_t)r->key.len + (size_t)(r->value.len > 0 ? r->value.len : 0); /* an upper bound */
@@ -30,7 +32,7 @@ static size_t size_of(const struct shard_record *r) {
 
 /* The records from `at` on that go into one batch. */
 static int32_t batch_end(struct coord_partition *p, const struct shard_result *r, int32_t at) {
-    if (r->atomic) return r->records_n;
+    if (r->atomic || at + 1 == r->records_n) return r->records_n;
     size_t max = p->coord->ops.max_batch(p->coord->ops.arg, p->index), size = BATCH_HEADER;
     int32_t end = at;
     while (end < r->records_n && (end == at || size + size_of(&r->records[end]) <= max))
@@ -80,55 +82,6 @@ static void set_committed(struct coord_partition *p, int64_t offset) {
     tell_committed(p, offset);
 }
 
-static int16_t write_batch(struct coord_partition *p, const struct coord_batch *batch, int64_t *next,
-                           bool *committed) {
-    struct coord_log_ops *ops = &p->coord->ops;
-    coord_partition_begin_write(p);
-    int16_t error = ops->append(ops->arg, p->index, batch, next, committed);
-    coord_partition_end_write(p);
-    return error;
-}
-
-static int16_t append_some(struct coord_partition *p, uint64_t guard, const struct shard_result *r,
-                           int32_t at, int32_t end) {
-    struct coord *c = p->coord;
-    struct batch_builder b;
-    struct coord_batch batch = {
-        .leader_epoch = p->leader_epoch, .transactional = r->transactional, .guard = guard};
-    int64_t next = 0;
-    bool committed = false;
-    int err = build(c, &b, r, at, end - at, &batch.bytes, &batch.n);
-    int64_t since = coord_measure_now(c->config->measures);
-    int16_t error = err ? KERR_UNKNOWN_SERVER_ERROR : write_batch(p, &batch, &next, &committed);
-    if (since) coord_measure_since(c->config->measures, &c->config->measures->append, since);
-    batch_builder_free(&b);
-    if (error) {
-        if (error != KERR_NOT_LEADER_OR_FOLLOWER)
-            LOG_LIMITED(LOG_ERROR, "coord", "%s-%d: %d records cannot be written: %s", c->kind->topic,
-                        p->index, end - at, kerr_name(error));
-        return error;
-    }
-    ASSERT(next >= p->written + (end - at));
-    if (committed) set_committed(p, next);
-    if (r->replay) replay(p, r, at, end - at, next - (end - at));
-    p->written = next;
-    return KERR_NONE;
-}
-
-static int16_t append(struct coord_partition *p, uint64_t guard, const struct shard_result *step) {
-    struct shard_result r = *step;
-    struct shard_record *extended = old_keys_add_tombstones(&p->old_keys, step, &r.records_n);
-    if (extended) r.records = extended;
-
-    int16_t error = KERR_NONE;
-    for (int32_t at = 0, end; !error && at < r.records_n; at = end) {
-        end = batch_end(p, &r, at);
-        error = append_some(p, guard, &r, at, end);
-    }
-    free(extended);
-    return error;
-}
-
 /* ---- answer ---- */
 
 static void settle(struct coord_partition *p, struct coord_op *op, void *after, int16_t error,
@@ -160,10 +113,11 @@ static void answer_when_committed(struct coord_partition *p, struct coord_op *op
     if (!p->due_first) p->due_first = w;
 }
 
-void coord_finish_step(struct coord_partition *p, struct coord_op *op, struct shard_result *r) {
-    if (!r->answer) op = NULL; /* answered by the shard, now or later: it may be gone already */
-    int16_t error = append(p, op ? op->guard : 0, r);
+/* The records of a step are in the log, or `error` says why they are not. */
+static void end_step(struct coord_partition *p, struct coord_op *op, const struct shard_result *r,
+                     int16_t error) {
     if (r->job) coord_job_start(p, r->job);
+
     bool read = r->read || (r->firm && p->unsettled < 0);
     if (!error && p->written > p->committed && (op || r->after) && !read)
         answer_when_committed(p, op, r);
@@ -172,37 +126,122 @@ void coord_finish_step(struct coord_partition *p, struct coord_op *op, struct sh
     if (p->coord->config->check && p->coord->kind->check) p->coord->kind->check(p->shard);
 }
 
-/* ---- markers ---- */
+/* ---- append ---- */
+
+static bool is_marker(const struct coord_write *w) { return w->op && w->op->api == COORD_MARKER; }
+
+static void end_batch(struct coord_partition *p, int16_t error) {
+    struct coord *c = p->coord;
+    struct coord_write *w = &p->write;
+    if (is_marker(w)) return;
+
+    if (w->since_ns) coord_measure_since(c->config->measures, &c->config->measures->append, w->since_ns);
+    batch_builder_free(&w->builder);
+    if (error && error != KERR_NOT_LEADER_OR_FOLLOWER)
+        LOG_LIMITED(LOG_ERROR, "coord", "%s-%d: %d records cannot be written: %s", c->kind->topic, p->index,
+                    w->end - w->at, kerr_name(error));
+}
+
+/* Builds a batch of the step's next records, and begins to append it. Returns like coord_log_ops.append. */
+static int16_t append_next_batch(struct coord_partition *p) {
+    struct coord *c = p->coord;
+    struct coord_write *w = &p->write;
+    w->at = w->end;
+    w->end = batch_end(p, &w->step, w->at);
+    w->batch = (struct coord_batch){.leader_epoch = p->leader_epoch,
+                                    .transactional = w->step.transactional,
+                                    .guard = w->op ? w->op->guard : 0};
+
+    int err = build(c, &w->builder, &w->step, w->at, w->end - w->at, &w->batch.bytes, &w->batch.n);
+    w->since_ns = coord_measure_now(c->config->measures);
+    int16_t error = err ? KERR_UNKNOWN_SERVER_ERROR : c->ops.append(c->ops.arg, p->index, &w->batch);
+    if (error) end_batch(p, error);
+    return error;
+}
+
+static void end_writing(struct coord_partition *p, int16_t error) {
+    free(p->write.extended);
+    end_step(p, p->write.op, &p->write.step, error);
+}
+
+static void apply_batch(struct coord_partition *p) {
+    const struct coord_write *w = &p->write;
+    int64_t next = w->batch.next;
+    int32_t n = is_marker(w) ? 1 : w->end - w->at;
+    ASSERT(next >= p->written + n);
+
+    if (w->batch.committed) set_committed(p, next);
+    if (is_marker(w)) {
+        const struct coord_marker *m = w->op->request;
+        p->coord->kind->replay_marker(p->shard, next - 1, m->producer_id, m->commit);
+    } else if (w->step.replay) {
+        replay(p, &w->step, w->at, n, next - n);
+    }
+    p->written = next;
+}
+
+void coord_appended(struct coord_batch *batch) {
+    struct coord_partition *p = container_of(batch, struct coord_partition, write.batch);
+    int16_t error = batch->error;
+    ASSERT(p->writes);
+
+    end_batch(p, error);
+    if (!error) apply_batch(p);
+    if (!error && p->write.end < p->write.step.records_n) {
+        error = append_next_batch(p);
+        if (!error) return;
+    }
+
+    end_writing(p, error);
+    coord_partition_end_write(p);
+}
+
+void coord_finish_step(struct coord_partition *p, struct coord_op *op, struct shard_result *r) {
+    ASSERT(!p->writes);
+    if (!r->answer) op = NULL; /* answered by the shard, now or later: it may be gone already */
+    if (!r->records_n) {
+        end_step(p, op, r, KERR_NONE);
+        return;
+    }
+
+    struct coord_write *w = &p->write;
+    *w = (struct coord_write){.op = op, .step = *r};
+    w->extended = old_keys_add_tombstones(&p->old_keys, r, &w->step.records_n);
+    if (w->extended) w->step.records = w->extended;
+
+    int16_t error = append_next_batch(p);
+    if (error)
+        end_writing(p, error);
+    else
+        coord_partition_begin_write(p);
+}
 
 void coord_write_marker(struct coord_partition *p, struct coord_op *op) {
     const struct coord_marker *m = op->request;
     struct coord *c = p->coord;
-    uint8_t bytes[MARKER_BYTES];
+    struct coord_write *w = &p->write;
+    ASSERT(!p->writes && c->kind->replay_marker);
+
     struct batch_options o = BATCH_OPTIONS_NONE;
-    struct coord_batch batch = {
-        .bytes = bytes, .leader_epoch = p->leader_epoch, .transaction_version = m->transaction_version};
-    int64_t next = 0;
-    bool committed = false;
     o.producer_id = m->producer_id;
     o.producer_epoch = m->epoch;
     o.transactional = true;
     int64_t time_ms = m->time_ms ? m->time_ms : loop_wall(c->loop);
-    batch.n = marker_batch_write(bytes, &o, m->commit, m->coordinator_epoch, time_ms);
-    ASSERT(batch.n <= sizeof bytes && c->kind->replay_marker);
-    int16_t error = write_batch(p, &batch, &next, &committed);
-    if (error) {
+    *w = (struct coord_write){.op = op,
+                              .batch = {.bytes = w->marker,
+                                        .leader_epoch = p->leader_epoch,
+                                        .transaction_version = m->transaction_version}};
+    w->batch.n = marker_batch_write(w->marker, &o, m->commit, m->coordinator_epoch, time_ms);
+    ASSERT(w->batch.n <= sizeof w->marker);
+
+    int16_t error = c->ops.append(c->ops.arg, p->index, &w->batch);
+    if (error)
         coord_answer_error(op, error);
-        return;
-    }
-    if (committed) set_committed(p, next);
-    c->kind->replay_marker(p->shard, next - 1, m->producer_id, m->commit);
-    p->written = next;
-    if (p->written > p->committed)
-        answer_when_committed(p, op, &(struct shard_result){0});
     else
-        coord_answer(op, NULL);
-    coord_partition_set_due(p);
+        coord_partition_begin_write(p);
 }
+
+/* ---- the commit ---- */
 
 static struct coord_wait *pop(struct coord_partition *p) {
     struct coord_wait *w = p->waiting;
@@ -227,16 +266,26 @@ static void settle_loaded(struct coord_partition *p) {
     coord_release_reads(p);
 }
 
+static void check_load(struct job *j) { /* worker */
+    struct coord_partition *p = container_of(j, struct coord_partition, load);
+    const struct coord_log_ops *ops = &p->coord->ops;
+    p->is_load_committed = !ops->committed || ops->committed(ops->arg, p->index, p->written);
+}
+
+static void on_load_checked(struct mail *m) {
+    struct coord_partition *p = container_of(m, struct coord_partition, load.mail);
+    if (p->is_load_committed) {
+        set_committed(p, p->written);
+        settle_loaded(p);
+    }
+    coord_partition_end_write(p);
+}
+
 void coord_ask_committed(struct coord_partition *p) {
-    struct coord_log_ops *ops = &p->coord->ops;
     p->unsettled = p->written;
     p->reads_wait_until = loop_now(p->coord->loop) + p->coord->config->write_timeout_ms / READ_WAIT_SHARE;
     coord_partition_begin_write(p);
-    bool committed = !ops->committed || ops->committed(ops->arg, p->index, p->written);
-    coord_partition_end_write(p);
-    if (!committed) return;
-    set_committed(p, p->written);
-    settle_loaded(p);
+    coord_load_submit(p, check_load, on_load_checked);
 }
 
 void coord_on_committed(struct coord_partition *p, int64_t offset) {

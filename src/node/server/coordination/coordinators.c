@@ -1,13 +1,11 @@
 /* Called by server/coordinators/coord_call (for handlers) and node_publish. Calls coord, which has the pure
  * state behind it, and replica and storage/log.
  *
- * Only a thread's own loop touches its coordinators. That thread also writes their appends, under the log's
- * lock, as for a producer. It leaves the loop meanwhile (base/io/relay.h): if a disk hangs, the partitions on
- * other disks continue. */
+ * Only a thread's own loop touches its coordinators. Their appends are jobs (partitions/disk_jobs.h), so if a
+ * disk is slow, the partitions on other disks continue. */
 #include "node/server/coordination/coordinators.h"
 
 #include <stdatomic.h>
-#include <stdio.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -45,14 +43,16 @@
 #include "node/server/node.h"
 #include "node/server/observe/clients/experience.h"
 #include "node/server/observe/events/event_log.h"
+#include "node/server/partitions/disk_jobs.h"
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/own_append.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/directory/logdir_watch.h"
 #include "node/storage/log.h"
+#include "node/storage/log_lock.h"
 #include "node/storage/repair/damage.h"
 
-enum { COORDINATOR_STACK = 2 << 20, STOP_RETRY_MS = 5, MAX_BATCH = 1 << 20, HELD_MS = 5 };
+enum { COORDINATOR_STACK = 2 << 20, STOP_RETRY_MS = 5, MAX_BATCH = 1 << 20 };
 enum { THREADS_MAX = 64, CORES_PER_THREAD = 2 };
 
 /* The coordinator of one kind on one thread. */
@@ -63,6 +63,7 @@ struct coordinator {
     struct coord_config config;
     struct kstr topic;
     uint32_t load_buffer; /* bytes of one read at load */
+    size_t max_batch;     /* the topic's max.message.bytes, as last seen */
     int32_t partitions;   /* the topic's number of partitions, used until the topic exists */
 };
 
@@ -118,14 +119,21 @@ static void on_committed(void *arg, int64_t next, int err) {
     free(f);
 }
 
-static int16_t append(void *arg, int32_t partition, const struct coord_batch *batch, int64_t *next,
-                      bool *committed) {
-    struct coordinator *k = arg;
-    struct replica *p = replica_of(k, partition);
-    if (!p) return KERR_NOT_LEADER_OR_FOLLOWER;
-    struct commit_note *f = xmalloc(sizeof *f);
-    bool waits = false;
-    *f = (struct commit_note){.owner = k, .partition = partition};
+struct append_job {
+    struct disk_job job; /* first */
+    struct coordinator *owner;
+    struct replica *replica; /* a reference */
+    struct coord_batch *batch;
+    int64_t now_ms;
+};
+
+static void run_append(struct disk_job *job) {
+    const struct append_job *j = (struct append_job *)job;
+    struct coordinator *k = j->owner;
+    struct coord_batch *batch = j->batch;
+    struct commit_note *note = xmalloc(sizeof *note);
+    *note = (struct commit_note){.owner = k, .partition = j->replica->index};
+
     struct own_append a = {
         .batch = batch->bytes,
         .n = batch->n,
@@ -133,32 +141,58 @@ static int16_t append(void *arg, int32_t partition, const struct coord_batch *ba
         .transaction_version = batch->transaction_version,
         .verify = batch->transactional && verification_enabled(k->all->node),
         .guard = batch->guard,
-        .now_ms = loop_wall(k->thread->loop),
+        .now_ms = j->now_ms,
         .codec = atomic_exchange(&k->thread->codec, NULL),
         .committed = on_committed,
-        .arg = f,
+        .arg = note,
     };
     if (!a.codec) a.codec = codec_create(); /* another append waits for its disk */
-    uint32_t left = loop_leave(k->thread->loop);
-    int16_t code = own_append(k->all->node, p, &a, next, &waits);
-    loop_return(k->thread->loop, left);
+
+    bool waits = false;
+    batch->error = own_append(k->all->node, j->replica, &a, &batch->next, &waits);
+    batch->committed = !waits;
+
     codec_destroy(atomic_exchange(&k->thread->codec, a.codec));
-    replica_unref(p);
-    if (code || !waits) free(f);
-    *committed = !waits;
-    return code;
+    replica_unref(j->replica);
+    if (batch->error || !waits) free(note);
+}
+
+static void on_appended(struct disk_job *job) {
+    struct coord_batch *batch = ((struct append_job *)job)->batch;
+    free(job);
+    coord_appended(batch);
+}
+
+static int16_t append(void *arg, int32_t partition, struct coord_batch *batch) {
+    struct coordinator *k = arg;
+    struct replica *p = replica_of(k, partition);
+    if (!p) return KERR_NOT_LEADER_OR_FOLLOWER;
+
+    /* All threads of such a directory may hang, and then the job would not even begin. */
+    struct logdir *dir = log_dir(p->log);
+    if (logdir_hangs(dir)) {
+        replica_unref(p);
+        return KERR_KAFKA_STORAGE_ERROR;
+    }
+
+    struct loop *loop = k->thread->loop;
+    struct append_job *j = xmalloc(sizeof *j);
+    *j = (struct append_job){{.work = run_append, .done = on_appended}, k, p, batch, loop_wall(loop)};
+    disk_job_submit_short(k->all->node, loop, &j->job, dir, own_append_cost_ns(batch->n));
+    return KERR_NONE;
 }
 
 static void on_loaded_committed(struct commit_waiter *w, int err) { on_committed(w, w->offset, err); }
 
-static bool is_committed(void *arg, int32_t partition, int64_t offset) {
+static bool is_committed(void *arg, int32_t partition, int64_t offset) { /* worker */
     struct coordinator *k = arg;
     struct replica *p = replica_of(k, partition);
     if (!p) return false; /* it is about to learn that it does not lead */
-    uint32_t left = loop_leave(k->thread->loop);
+
     log_lock(p->log);
     bool leads = replica_leads(p), committed = leads && replica_has_committed(p, offset);
-    if (leads && !committed) {
+    bool is_in_log = leads && offset <= log_end_offset(p->log); /* another may have led since the load */
+    if (is_in_log && !committed) {
         struct commit_note *f = xmalloc(sizeof *f);
         *f = (struct commit_note){.waiter = {.offset = offset, .committed = on_loaded_committed},
                                   .owner = k,
@@ -166,21 +200,21 @@ static bool is_committed(void *arg, int32_t partition, int64_t offset) {
         replica_await(p, &f->waiter);
     }
     log_unlock(p->log);
-    loop_return(k->thread->loop, left);
     replica_unref(p);
     return committed;
 }
 
 static size_t max_batch(void *arg, int32_t partition) {
-    struct replica *p = replica_of(arg, partition);
-    if (!p) return MAX_BATCH;
-    size_t max = MAX_BATCH;
-    if (log_lock_within(p->log, HELD_MS)) {
-        max = (size_t)log_config(p->log)->max_message_bytes;
+    struct coordinator *k = arg;
+    struct replica *p = replica_of(k, partition);
+    if (!p) return k->max_batch;
+
+    if (log_try_lock_to_read(p->log)) {
+        k->max_batch = (size_t)log_config(p->log)->max_message_bytes;
         log_unlock(p->log);
     }
     replica_unref(p);
-    return max;
+    return k->max_batch;
 }
 
 /* With the log's lock held: where the next bytes are; slice->file NULL at the end. */
@@ -321,7 +355,6 @@ static void prune_log(struct job *job) {
     if (housekeeping) housekeeping_wake(housekeeping);
 }
 
-/* It is called in the middle of a shard's step, where the loop cannot be left. */
 static void prune(void *arg, int32_t partition, int64_t offset) {
     struct coordinators *c = arg;
     struct replica *p =
@@ -591,6 +624,7 @@ static void create_coordinator(struct coordinator_thread *t, enum coordinator_ki
                                 .forward = forward};
     k->all = c;
     k->thread = t;
+    k->max_batch = MAX_BATCH;
     k->topic = kstr_of(k->config.kind->topic);
     if (config_serves_metrics(c->node->config))
         k->config.measures = coord_measures_new(kind == COORDINATOR_SHARE ? SHARE_STATE_WRITE : COORD_NO_API);

@@ -38,14 +38,18 @@
 #include "node/server/network/peers.h"
 #include "node/server/network/error_map.h"
 #include "node/server/node.h"
+#include "node/server/partitions/disk_jobs.h"
 #include "node/server/partitions/own_append.h"
 #include "node/server/partitions/partitions.h"
+#include "node/storage/directory/logdir_watch.h"
+#include "node/storage/log.h"
 
 enum {
     MARKER_BYTES = 128,
     FIRST_RETRY_MS = 10,
     LAST_RETRY_MS = 200,
     AT_ONCE = 10000, /* partitions of one request to another broker */
+    SHORT_JOB = 64,  /* markers */
 };
 
 /* ---- one marker ---- */
@@ -67,28 +71,29 @@ static void await_disk(struct marker_slot *s) {
     own_await_disk(s->write->node, s->topic, s->partition, on_committed, s);
 }
 
-/* Returns a reference; NULL: s->error says why. After a power cut a worker reads the log, not the caller:
- * otherwise all coordinators, or a network loop, would wait for the end of that. */
-static struct replica *find(struct marker_slot *s) {
+/* Returns 0 and sets s->replica, or an error after which the marker is tried again. A job would wait for as
+ * long as a recovery takes or a disk hangs, and so would the markers behind it. */
+static int16_t find_replica(struct marker_slot *s) {
     struct replica *p =
         replicas_get(s->write->node->partitions->replicas, s->topic.s, (size_t)s->topic.len, s->partition);
-    if (p && !replica_recovers(p)) return p;
-    s->error = p ? KERR_NOT_LEADER_OR_FOLLOWER : KERR_UNKNOWN_TOPIC_OR_PARTITION;
-    if (p) replica_unref(p);
-    return NULL;
+    if (!p) return KERR_UNKNOWN_TOPIC_OR_PARTITION;
+
+    bool recovers = replica_recovers(p);
+    if (recovers || logdir_hangs(log_dir(p->log))) {
+        replica_unref(p);
+        return recovers ? KERR_NOT_LEADER_OR_FOLLOWER : KERR_KAFKA_STORAGE_ERROR;
+    }
+    s->replica = p;
+    return KERR_NONE;
 }
 
-static void to_log(struct marker_slot *s) {
+static void to_log(struct marker_slot *s) { /* in a job */
     struct marker_write *w = s->write;
-    struct replica *p = find(s);
+    struct replica *p = s->replica;
     uint8_t bytes[MARKER_BYTES];
     struct batch_options o = BATCH_OPTIONS_NONE;
     int64_t next = 0;
     bool waits = false;
-    if (!p) {
-        settle(w);
-        return;
-    }
     o.producer_id = w->producer_id;
     o.producer_epoch = w->epoch;
     o.transactional = true;
@@ -138,19 +143,72 @@ static void to_group(struct marker_slot *s) {
     coord_submit(coordinators_get(w->node->coordinators, COORDINATOR_GROUP), &s->op, 1);
 }
 
-static void write_marker_locally(struct marker_slot *s) {
-    if (s->write->producer_id < 0) { /* from a WriteTxnMarkers request: not our coordinator's transaction */
-        s->error = KERR_UNKNOWN_SERVER_ERROR;
-        settle(s->write);
-    } else if (kstr_equal(s->topic, coordinators_topic(s->write->node->coordinators, COORDINATOR_GROUP)))
-        to_group(s);
-    else
+/* ---- markers for this broker ---- */
+
+/* The markers that one call writes to one log directory, in their order. */
+struct directory_job {
+    struct disk_job job; /* first */
+    struct directory_job *next;
+    struct logdir *dir;
+    struct marker_slot *first, **last;
+    int32_t n;
+};
+
+static void write_to_directory(struct disk_job *job) {
+    for (struct marker_slot *s = ((struct directory_job *)job)->first, *next; s; s = next) {
+        next = s->next; /* a slot that is settled may be freed */
         to_log(s);
+    }
+}
+
+static void free_directory_job(struct disk_job *job) { free(job); }
+
+static void add_to_directory_job(struct directory_job **jobs, struct marker_slot *s) {
+    struct logdir *dir = log_dir(s->replica->log);
+    struct directory_job *j = *jobs;
+    while (j && j->dir != dir) j = j->next;
+    if (!j) {
+        j = xmalloc(sizeof *j);
+        *j = (struct directory_job){
+            {.work = write_to_directory, .done = free_directory_job}, *jobs, dir, .last = &j->first};
+        *jobs = j;
+    }
+
+    s->next = NULL;
+    *j->last = s;
+    j->last = &s->next;
+    j->n++;
+}
+
+/* Pass the list to submit_directory_jobs afterwards. */
+static void add_local_marker(struct directory_job **jobs, struct marker_slot *s) {
+    struct marker_write *w = s->write;
+    bool is_valid = w->producer_id >= 0; /* a WriteTxnMarkers request may name any id */
+    if (is_valid && kstr_equal(s->topic, coordinators_topic(w->node->coordinators, COORDINATOR_GROUP))) {
+        to_group(s);
+        return;
+    }
+
+    s->error = is_valid ? find_replica(s) : KERR_UNKNOWN_SERVER_ERROR;
+    if (s->error)
+        settle(w);
+    else
+        add_to_directory_job(jobs, s);
+}
+
+static void submit_directory_jobs(struct directory_job *jobs, struct loop *loop) {
+    for (struct directory_job *j = jobs, *next; j; j = next) {
+        struct node *node = j->first->write->node;
+        next = j->next;
+        if (j->n <= SHORT_JOB)
+            disk_job_submit_short(node, loop, &j->job, j->dir, j->n * own_append_cost_ns(MARKER_BYTES));
+        else
+            disk_job_submit(node, loop, &j->job, j->dir);
+    }
 }
 
 /* Its end is one settle() for each slot and one more. */
 static void prepare(struct marker_write *w) {
-    ASSERT(w->n > 0);
     w->now_ms = clock_wall_ms();
     atomic_init(&w->left, w->n + 1);
     for (int32_t i = 0; i < w->n; i++) {
@@ -159,10 +217,15 @@ static void prepare(struct marker_write *w) {
     }
 }
 
-void marker_write_begin(struct marker_write *w) {
-    prepare(w);
-    for (int32_t i = 0; i < w->n; i++) write_marker_locally(&w->slots[i]);
-    settle(w);
+void marker_writes_begin(struct marker_write *writes, int32_t n, struct loop *loop) {
+    struct directory_job *jobs = NULL;
+    for (int32_t k = 0; k < n; k++) {
+        struct marker_write *w = &writes[k];
+        prepare(w);
+        for (int32_t i = 0; i < w->n; i++) add_local_marker(&jobs, &w->slots[i]);
+        settle(w);
+    }
+    submit_directory_jobs(jobs, loop);
 }
 
 /* ---- markers for other brokers ---- */
@@ -320,14 +383,13 @@ static void free_job(struct marker_job *j) {
 static void to_leaders(struct marker_job *j) {
     struct marker_write *w = &j->write;
     struct image *image = node_image(w->node);
+    struct directory_job *local = NULL;
     prepare(w);
     for (int32_t i = 0; i < w->n; i++) {
         struct marker_slot *s = &w->slots[i];
         const struct partition *p = image_partition(image, s->topic.s, (size_t)s->topic.len, s->partition);
         if (p && p->leader == w->node->id) {
-            uint32_t left = loop_leave(j->all->loop);
-            write_marker_locally(s);
-            loop_return(j->all->loop, left);
+            add_local_marker(&local, s);
         } else if (p && p->leader != NO_LEADER) {
             gather_add(j->all->others, p->leader, &s->link);
         } else {
@@ -336,6 +398,7 @@ static void to_leaders(struct marker_job *j) {
         }
     }
     image_unref(image);
+    submit_directory_jobs(local, j->all->loop);
     settle(w);
 }
 
@@ -360,16 +423,13 @@ static void on_outcome_flushed(void *job, int64_t next, int err) { /* any thread
     loop_post(j->all->loop, &j->mail);
 }
 
-/* Not in the middle of a shard's step: others may run the loop while a marker waits for its disk. */
 static void run(struct marker_job *j) {
-    struct loop *loop = j->all->loop;
-    if (j->write.is_durable && !j->is_outcome_on_disk) {
+    ASSERT(j->write.n > 0);
+    if (j->write.is_durable && !j->is_outcome_on_disk)
         await_state_on_disk(j, on_outcome_flushed);
-    } else if (coordinators_alone(j->write.node->coordinators)) {
-        uint32_t left = loop_leave(loop);
-        marker_write_begin(&j->write);
-        loop_return(loop, left);
-    } else
+    else if (coordinators_alone(j->write.node->coordinators))
+        marker_writes_begin(&j->write, 1, j->all->loop);
+    else
         to_leaders(j);
 }
 

@@ -13,6 +13,7 @@
 struct markers;
 struct node;
 struct peers;
+struct replica;
 struct txn_markers;
 
 /* One marker and its partition. The owner keeps it until `done`, which may be called at once, and on any
@@ -23,6 +24,8 @@ struct marker_slot {
     _Atomic int16_t error; /* a Kafka error code, once done */
     /* private */
     struct marker_write *write;
+    struct replica *replica;  /* a reference, while the slot waits for its job */
+    struct marker_slot *next; /* in that job */
     struct gathered link;
     struct coord_op op;
     struct coord_marker marker;
@@ -42,9 +45,10 @@ struct marker_write {
     _Atomic int32_t left; /* private */
 };
 
-/* Any thread except a network loop within a burst that gathers. The group coordinator writes markers to
- * __consumer_offsets, because it acts on them. */
-void marker_write_begin(struct marker_write *w);
+/* Begins n writes to this node's partitions. The markers of one partition keep their order. The group
+ * coordinator writes those of __consumer_offsets, because it acts on them. Call it on `loop`, or on a worker;
+ * the loop gets the ends of the jobs. */
+void marker_writes_begin(struct marker_write *writes, int32_t n, struct loop *loop);
 
 /* For the transaction coordinator of one thread, with that thread's connections. Everything runs on that
  * thread, except for create and destroy. */

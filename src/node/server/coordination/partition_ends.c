@@ -1,5 +1,6 @@
-/* Sends one request to each other leader, naming each partition once. The answers arrive on the peers' loop
- * and are written into `ends`; the last one resumes the request. */
+/* A job reads the partitions that this node leads. Each other leader gets one request, which names each
+ * partition once. The answers arrive on the peers' loop and are written into `ends`. Whichever ends last
+ * resumes the request. */
 #include "node/server/coordination/partition_ends.h"
 
 #include <stdatomic.h>
@@ -8,6 +9,7 @@
 
 #include "api/list_offsets.h"
 #include "base/err.h"
+#include "base/io/clock.h"
 #include "kafka/config/config.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
@@ -18,12 +20,16 @@
 #include "node/server/network/error_map.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
+#include "node/server/partitions/disk_jobs.h"
 #include "node/server/partitions/lookup.h"
 #include "node/storage/log.h"
 
 enum { LATEST = -1, CONSUMER = -1 };
 
 struct finding {
+    struct disk_job job; /* first */
+    struct partition_end *ends;
+    int32_t n;
     struct request *request;
     void (*finish)(struct request *r);
     _Atomic int32_t left;
@@ -38,21 +44,35 @@ struct question {
     int32_t n;
 };
 
-static void find_here(struct request *r, struct partition_end *e) {
-    struct replica *p = lookup_by_id(r->node, &e->id, e->partition, &e->error);
-    if (!p) {
-        if (e->error == KERR_UNKNOWN_TOPIC_ID) e->error = KERR_LEADER_NOT_AVAILABLE;
-        return;
-    }
-    uint32_t left = loop_leave(r->net->loop);
-    replica_lock_to_read(p);
-    bool leads = replica_leads(p);
-    int err = leads ? replica_open_for_end(p, loop_wall(r->net->loop)) : 0;
-    e->error = leads ? kerr_of_storage(err) : KERR_LEADER_NOT_AVAILABLE;
-    if (!e->error) e->offset = log_high_watermark(p->log);
-    log_unlock(p->log);
-    loop_return(r->net->loop, left);
+static void settle(struct finding *f) {
+    if (atomic_fetch_sub(&f->left, 1) == 1) request_resume(f->request, f->finish);
 }
+
+/* ---- of this node ---- */
+
+static void hold_replica(struct request *r, struct partition_end *e) {
+    struct replica *p = lookup_by_id(r->node, &e->id, e->partition, &e->error);
+    if (p) e->replica = replica_ref(p);
+    if (e->error == KERR_UNKNOWN_TOPIC_ID) e->error = KERR_LEADER_NOT_AVAILABLE;
+}
+
+static void read_ends_here(struct disk_job *job) {
+    const struct finding *f = (struct finding *)job;
+    for (struct partition_end *e = f->ends; e < f->ends + f->n; e++) {
+        struct replica *p = e->replica;
+        if (!p) continue;
+
+        replica_lock_to_read(p);
+        bool leads = replica_leads(p);
+        int err = leads ? replica_open_for_end(p, clock_wall_ms()) : 0;
+        e->error = leads ? kerr_of_storage(err) : KERR_LEADER_NOT_AVAILABLE;
+        if (!e->error) e->offset = log_high_watermark(p->log);
+        log_unlock(p->log);
+        replica_unref(p);
+    }
+}
+
+static void on_read_here(struct disk_job *job) { settle((struct finding *)job); }
 
 /* ---- of other leaders ---- */
 
@@ -62,10 +82,6 @@ static int by_place(const void *a, const void *b) {
     if (x->topic.len != y->topic.len) return x->topic.len < y->topic.len ? -1 : 1;
     int order = memcmp(x->topic.s, y->topic.s, (size_t)x->topic.len);
     return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
-}
-
-static void settle(struct finding *f) {
-    if (atomic_fetch_sub(&f->left, 1) == 1) request_resume(f->request, f->finish);
 }
 
 static void store_partition_end(const struct question *q, struct kstr topic,
@@ -146,16 +162,16 @@ void partition_ends_find(struct request *r, struct partition_end *ends, int32_t 
     struct partition_end **others = request_array(r, (size_t)n, sizeof(struct partition_end *));
     struct finding *f = request_alloc(r, sizeof *f);
     int32_t others_n = 0;
-    f->request = r;
-    f->finish = finish;
-    atomic_init(&f->left, 1);
+    *f = (struct finding){{.work = read_ends_here, .done = on_read_here}, ends, n, r, finish, .left = 1};
+
     for (int32_t i = 0; i < n; i++) {
         const struct topic *t = image_topic_by_id(request_image(r), &ends[i].id);
         const struct partition *p = t ? topic_partition(t, ends[i].partition) : NULL;
         ends[i].leader = p ? p->leader : NO_LEADER;
+        ends[i].replica = NULL;
         ends[i].error = others ? KERR_LEADER_NOT_AVAILABLE : KERR_UNKNOWN_SERVER_ERROR;
         if (ends[i].leader == r->node->id)
-            find_here(r, &ends[i]);
+            hold_replica(r, &ends[i]);
         else if (ends[i].leader != NO_LEADER && others)
             others[others_n++] = &ends[i];
     }
@@ -164,8 +180,5 @@ void partition_ends_find(struct request *r, struct partition_end *ends, int32_t 
         for (end = at + 1; end < others_n && others[end]->leader == others[at]->leader;) end++;
         send_list_offsets(f, others + at, end - at);
     }
-    if (others_n)
-        settle(f);
-    else
-        finish(r);
+    disk_job_submit(r->node, r->net->loop, &f->job, r->handler);
 }

@@ -8,6 +8,7 @@
 #include "base/kstr.h"
 #include "base/uuid.h"
 
+struct replica;
 struct request;
 
 struct partition_end {
@@ -18,11 +19,13 @@ struct partition_end {
      * not exist */
     int16_t error;
     int64_t offset; /* the high watermark */
-    int32_t leader; /* private */
+    /* private */
+    int32_t leader;
+    struct replica *replica; /* a reference, until it is read; NULL: it is not read here */
 };
 
-/* Network loop. `ends` live in the request's memory and may name a partition more than once. finish runs on
- * the request's loop, at once if this node leads all of them. */
+/* Network loop. `ends` live in the request's memory and may name a partition more than once. finish runs
+ * later, on the request's loop. */
 void partition_ends_find(struct request *r, struct partition_end *ends, int32_t n,
                          void (*finish)(struct request *r));
 

@@ -193,7 +193,7 @@ static void abort_if_forgotten(struct flush *f, struct replica *p) {
                               .done = on_aborted,
                               .owner = f};
     f->left++;
-    marker_write_begin(&abort->write);
+    marker_writes_begin(&abort->write, 1, f->request->net->loop);
 }
 
 static void abort_forgotten(struct flush *f) {
@@ -208,6 +208,14 @@ static void abort_forgotten(struct flush *f) {
 
 /* ---- the request ---- */
 
+static void flush_and_abort(struct request *r) { /* in a job */
+    struct flush *f = r->state;
+    flush_partitions(f);
+    if (!f->error && is_new_epoch(f->in) && (f->out.is_needed || !f->out.has_state)) abort_forgotten(f);
+}
+
+static void on_begun(struct request *r) { settle(r->state, 0); }
+
 static void on_verified(struct request *r) {
     struct flush *f = ((struct coord_call *)r->state)->context;
     txn_partitions_free(&f->partitions);
@@ -219,11 +227,10 @@ static void on_verified(struct request *r) {
     f->error = verdict->error;
     if (!f->error && verdict->missing.n && !is_new_epoch(f->in)) f->error = KERR_INVALID_TXN_STATE;
 
-    uint32_t left = loop_leave(r->net->loop); /* a log's lock may wait for its disk */
-    if (!f->error) flush_partitions(f);
-    if (!f->error && is_new_epoch(f->in) && (f->out.is_needed || !f->out.has_state)) abort_forgotten(f);
-    loop_return(r->net->loop, left);
-    settle(f, 0);
+    if (f->error)
+        settle(f, 0);
+    else
+        request_run_job(r, NULL, flush_and_abort, on_begun);
 }
 
 /* The coordinator's answer also proves that the producer id is that of the transactional id, and that the

@@ -4,6 +4,7 @@
 #include "node/server/handlers/handlers.h"
 
 #include "api/txn_offset_commit.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "node/cluster/image/image.h"
 #include "node/replica/replica.h"
@@ -13,6 +14,7 @@
 #include "node/server/network/net.h"
 #include "node/server/network/security/access.h"
 #include "node/server/node.h"
+#include "node/server/partitions/disk_jobs.h"
 #include "node/server/partitions/lookup.h"
 #include "node/storage/log.h"
 
@@ -29,7 +31,13 @@ struct commit {
     struct txn_offset_commit_response out;   /* in the order of the request; refused ones have their error */
     const struct txn_offset_commit_request *in;
     struct verification_call call;
+
+    /* The job that gets the guard from the log of the group's offsets. */
+    struct disk_job job;
+    struct replica *replica; /* a reference */
+    int64_t now_ms;
     uint64_t guard;
+    int guard_error; /* an oerr */
 };
 
 /* Returns the error for all partitions of the topic, or 0 and the topic. */
@@ -157,6 +165,7 @@ static void on_verified(struct verification_call *v) {
     struct request *r = v->request;
     int16_t error = verification_error(v, offsets_topic(r), offsets_partition(r, c));
     verification_free(v);
+
     if (error)
         answer(r, c, for_client(error), NULL);
     else
@@ -168,43 +177,71 @@ static enum verification_kind kind_of(int16_t version) {
     return version >= FIRST_VERSION_WITH_ABORTABLE ? VERIFY_ONLY : VERIFY_OLD;
 }
 
-static int16_t begin_verification(struct request *r, struct commit *c) {
+static void get_guard(struct disk_job *job) {
+    struct commit *c = container_of(job, struct commit, job);
+    struct replica *p = c->replica;
+
+    log_lock(p->log);
+    int err = !replica_leads(p) ? OE_NOT_LEADER : replica_open(p, c->now_ms);
+    if (!err)
+        err = log_verification_begin(p->log, c->in->producer_id, c->in->producer_epoch, NO_BASE_SEQUENCE,
+                                     c->call.kind == VERIFY_ADD, c->now_ms, &c->guard);
+    log_unlock(p->log);
+
+    replica_unref(p);
+    c->guard_error = err;
+}
+
+/* Returns an error code, or 0: `done` follows. */
+static int16_t submit_guard_job(struct commit *c, void (*done)(struct disk_job *job)) {
+    struct request *r = c->call.request;
     int16_t error;
     struct replica *p = lookup_by_name(r->node, offsets_topic(r), offsets_partition(r, c), &error);
     if (!p) return error;
-    int64_t now = loop_wall(r->net->loop);
-    uint32_t left = loop_leave(r->net->loop);
-    log_lock(p->log);
-    int err = !replica_leads(p) ? OE_NOT_LEADER : replica_open(p, now);
-    if (!err)
-        err = log_verification_begin(p->log, c->in->producer_id, c->in->producer_epoch, NO_BASE_SEQUENCE,
-                                     c->call.kind == VERIFY_ADD, now, &c->guard);
-    log_unlock(p->log);
-    loop_return(r->net->loop, left);
-    return !err ? KERR_NONE : err == OE_INVALID ? KERR_INVALID_PRODUCER_EPOCH : kerr_of_commit(err);
+
+    c->replica = replica_ref(p);
+    c->now_ms = loop_wall(r->net->loop);
+    c->job = (struct disk_job){.work = get_guard, .done = done};
+    disk_job_submit_short(r->node, r->net->loop, &c->job, log_dir(p->log), 0);
+    return KERR_NONE;
 }
 
-/* What goes wrong here the append says. */
-static void verify_again(struct verification_call *v) {
-    begin_verification(v->request, v->owner);
-    verification_repeat(v);
+static void on_guard_renewed(struct disk_job *job) {
+    verification_repeat(&container_of(job, struct commit, job)->call);
+}
+
+/* What goes wrong here, the append says. */
+static void renew_guard(struct verification_call *v) {
+    if (submit_guard_job(v->owner, on_guard_renewed)) verification_repeat(v);
+}
+
+static void on_guard(struct disk_job *job) {
+    struct commit *c = container_of(job, struct commit, job);
+    struct request *r = c->call.request;
+    int err = c->guard_error;
+
+    if (err) {
+        answer(r, c, for_client(err == OE_INVALID ? KERR_INVALID_PRODUCER_EPOCH : kerr_of_commit(err)), NULL);
+    } else if (!c->guard) {
+        write_offsets(r, c);
+    } else {
+        c->call.owner = c;
+        c->call.again = renew_guard;
+        verification_add(&c->call, offsets_topic(r), offsets_partition(r, c));
+        verification_send(&c->call, on_verified);
+    }
 }
 
 static void verify(struct request *r, struct commit *c) {
     verification_init(&c->call, r, kind_of(r->version), c->in->transactional_id, c->in->producer_id,
                       c->in->producer_epoch);
-    int16_t error = KERR_NONE;
-    if (c->call.kind == VERIFY_ADD || verification_enabled(r->node)) error = begin_verification(r, c);
-    if (error) {
-        answer(r, c, for_client(error), NULL);
-    } else if (!c->guard) {
+    if (c->call.kind != VERIFY_ADD && !verification_enabled(r->node)) {
         write_offsets(r, c);
-    } else {
-        c->call.owner = c;
-        c->call.again = verify_again;
-        verification_add(&c->call, offsets_topic(r), offsets_partition(r, c));
-        verification_send(&c->call, on_verified);
+        return;
     }
+
+    int16_t error = submit_guard_job(c, on_guard);
+    if (error) answer(r, c, for_client(error), NULL);
 }
 
 void handle_txn_offset_commit(struct request *r, const struct txn_offset_commit_request *in) {

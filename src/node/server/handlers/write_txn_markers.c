@@ -129,12 +129,6 @@ void handle_write_txn_markers(struct request *r, const struct write_txn_markers_
         return;
     }
     atomic_init(&w->left, w->n + 1);
-    uint32_t left = loop_leave(r->net->loop); /* a marker may wait for its disk */
-    for (int32_t i = 0; i < w->n; i++)
-        if (w->writes[i].n)
-            marker_write_begin(&w->writes[i]);
-        else
-            settle(w);
-    loop_return(r->net->loop, left);
+    marker_writes_begin(w->writes, w->n, r->net->loop);
     settle(w);
 }

@@ -133,7 +133,7 @@ void own_await_disk_locked(struct replica *p, void (*done)(void *arg, int64_t ne
     replica_await_disk(p, &w->waiter);
 }
 
-struct disk_job {
+struct disk_wait {
     struct job job; /* first */
     struct node *node;
     struct kstr topic;
@@ -143,7 +143,7 @@ struct disk_job {
 };
 
 static void begin_waiting(struct job *job) { /* on a worker */
-    struct disk_job *j = (struct disk_job *)job;
+    struct disk_wait *j = (struct disk_wait *)job;
     struct replica *p = own_lock_leader(j->node, j->topic, j->partition);
     if (p) {
         own_await_disk_locked(p, j->done, j->arg);
@@ -157,8 +157,8 @@ static void begin_waiting(struct job *job) { /* on a worker */
 
 void own_await_disk(struct node *n, struct kstr topic, int32_t partition,
                     void (*done)(void *arg, int64_t next, int err), void *arg) {
-    struct disk_job *j = xmalloc(sizeof *j);
-    *j = (struct disk_job){{.work = begin_waiting}, n, topic, partition, done, arg};
+    struct disk_wait *j = xmalloc(sizeof *j);
+    *j = (struct disk_wait){{.work = begin_waiting}, n, topic, partition, done, arg};
 
     struct replica *p = replicas_get(n->partitions->replicas, topic.s, (size_t)topic.len, partition);
     if (p) {

@@ -1,5 +1,6 @@
 /* Appends by the broker itself: records of the coordinators, and transaction markers. As the leader, with
- * acks=all. Any thread except a network loop within a burst that gathers (appender.h). */
+ * acks=all. These functions wait for the log's lock and its disk, so a loop calls them in a job
+ * (disk_jobs.h). */
 #ifndef OTTLA_NODE_SERVER_PARTITIONS_OWN_APPEND_H
 #define OTTLA_NODE_SERVER_PARTITIONS_OWN_APPEND_H
 
@@ -37,6 +38,8 @@ struct own_append {
 /* 0 or a Kafka error code. *next: the offset after the batch. *waits: `committed` will be called; otherwise
  * the batch is committed already. */
 int16_t own_append(struct node *n, struct replica *p, struct own_append *a, int64_t *next, bool *waits);
+/* For disk_job_submit_short: about how long that takes for a batch of this size, if the disk is quick. */
+static inline int64_t own_append_cost_ns(size_t bytes) { return 10 * 1000 + 5 * (int64_t)bytes; }
 
 /* ---- the disk, for durable transactions (R-309) ---- */
 
@@ -48,8 +51,8 @@ bool own_needs_disk(const struct replica *p);
 /* Calls `done`, like `committed` and perhaps at once, when all that the log has now is on the disk, unless
  * that is not needed. [locked] */
 void own_await_disk_locked(struct replica *p, void (*done)(void *arg, int64_t next, int err), void *arg);
-/* The same on any thread, because a worker takes the lock. The name is borrowed until `done`, whose err is
- * OE_NOT_LEADER if own_lock_leader fails. */
+/* The same on any thread, even a loop's, because a worker takes the lock. The name is borrowed until `done`,
+ * whose err is OE_NOT_LEADER if own_lock_leader fails. */
 void own_await_disk(struct node *n, struct kstr topic, int32_t partition,
                     void (*done)(void *arg, int64_t next, int err), void *arg);
 

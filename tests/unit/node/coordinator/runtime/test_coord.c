@@ -48,7 +48,7 @@ struct world {
     struct group_config group;
     struct part parts[PARTITIONS];
     int16_t append_error;
-    void (*meanwhile)(struct world *w); /* runs within appends, as on another thread when a disk hangs */
+    void (*meanwhile)(struct world *w); /* runs on the loop before an append ends, as when a disk hangs */
     bool hurries;                       /* requests do */
     bool slow;                          /* appends are not committed */
     int64_t settled;                    /* how far the log is committed when a load ends; −1: completely */
@@ -66,13 +66,11 @@ struct world {
     bool stopped, caught_up;
 };
 
-static int16_t fake_append(void *arg, int32_t partition, const struct coord_batch *b, int64_t *next,
-                           bool *committed) {
-    struct world *w = arg;
+static int16_t append_now(struct world *w, int32_t partition, const struct coord_batch *b, int64_t *next,
+                          bool *committed) {
     uint8_t *batch = b->bytes;
     size_t n = b->n;
     struct part *p = &w->parts[partition];
-    if (w->meanwhile) w->meanwhile(w);
     pthread_mutex_lock(&w->lock);
     int16_t error = w->append_error;
     if (error) {
@@ -90,6 +88,29 @@ static int16_t fake_append(void *arg, int32_t partition, const struct coord_batc
     *committed = !w->slow;
     pthread_mutex_unlock(&w->lock);
     return 0;
+}
+
+struct append {
+    struct mail mail; /* first */
+    struct world *world;
+    int32_t partition;
+    struct coord_batch *batch;
+};
+
+static void on_append(struct mail *m) {
+    struct append a = *(struct append *)m;
+    free(m);
+
+    if (a.world->meanwhile) a.world->meanwhile(a.world);
+    a.batch->error = append_now(a.world, a.partition, a.batch, &a.batch->next, &a.batch->committed);
+    coord_appended(a.batch);
+}
+
+static int16_t fake_append(void *arg, int32_t partition, struct coord_batch *batch) {
+    struct append *a = xmalloc(sizeof *a);
+    *a = (struct append){{.deliver = on_append}, arg, partition, batch};
+    loop_post(a->world->loop, &a->mail);
+    return KERR_NONE;
 }
 
 static size_t fake_max_batch(void *arg, int32_t partition) { return ((struct world *)arg)->max_batch; }
@@ -363,7 +384,7 @@ static void log_batch(struct world *w, int part, int64_t producer_id, const char
     batch_builder_init(&b, &o, 1 << 16);
     assert_int_equal(batch_builder_add(&b, 1, key, sizeof key, value, sizeof value), 0);
     assert_int_equal(batch_builder_finish(&b, codec, &bytes, &n), 0);
-    assert_int_equal(fake_append(w, part, &(struct coord_batch){.bytes = bytes, .n = n}, &next, &committed),
+    assert_int_equal(append_now(w, part, &(struct coord_batch){.bytes = bytes, .n = n}, &next, &committed),
                      0);
     batch_builder_free(&b);
     codec_destroy(codec);
@@ -895,7 +916,7 @@ static void log_marker(struct world *w, int part, int64_t producer_id, bool comm
     o.producer_epoch = 0;
     o.transactional = true;
     size_t n = marker_batch_write(bytes, &o, commit_it, 0, 1);
-    assert_int_equal(fake_append(w, part, &(struct coord_batch){.bytes = bytes, .n = n}, &next, &committed),
+    assert_int_equal(append_now(w, part, &(struct coord_batch){.bytes = bytes, .n = n}, &next, &committed),
                      0);
 }
 
