@@ -105,7 +105,7 @@ CLUSTER = {
 # the same for a cluster with tiered storage
 TIERING = {
     "retention keeps its log's lock for the disk": (
-        "src/node/storage/change.c", "s[1].base <= l->start && log_lend(l);", "false;", "Aborted"),
+        "src/node/storage/change.c", "s[1].base <= l->start && log_release_state(l);", "false;", "Aborted"),
     "a segment is deleted before it is copied": (
         "src/node/server/tiering/clean.c", "int64_t copied_to = tier_copied_to(t, &view->log), to", "int64_t copied_to = view->log.end, to", "T1",
         "src/node/server/tiering/clean.c", "offset < to; offset = segment.valid_to", "0;"),

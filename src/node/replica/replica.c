@@ -88,16 +88,19 @@ static bool is_in_epoch(const struct replica *p) {
     return !p->leads || log_latest_epoch(p->log) >= p->leader_epoch || replica_is_mirror(p);
 }
 
+/* Otherwise replica_open needs the turn: it may write to the log when it begins the role. */
+static bool is_ready_for_readers(const struct replica *p) {
+    return log_is_open(p->log) && p->begun && is_in_epoch(p);
+}
+
 void replica_lock_to_read(struct replica *p) {
     log_lock_to_read(p->log);
-
-    /* replica_open may write to the log when it begins the role. */
-    if (log_is_lent(p->log) && !(p->begun && is_in_epoch(p))) log_await_lender(p->log);
+    if (!is_ready_for_readers(p)) log_take_turn(p->log);
 }
 
 bool replica_try_lock_to_read(struct replica *p) {
     if (!log_try_lock_to_read(p->log)) return false;
-    if (log_is_open(p->log) && p->begun && is_in_epoch(p)) return true;
+    if (is_ready_for_readers(p)) return true;
 
     log_unlock(p->log);
     return false;
@@ -111,7 +114,7 @@ int replica_open(struct replica *p, int64_t now_ms) {
     /* Retention and others open logs, too, and know no high watermark but that of the file. */
     bool known = (was_open && p->opened);
     if (err || (known && p->begun && is_in_epoch(p))) return err;
-    ASSERT(!log_is_lent(p->log));
+    ASSERT(log_has_turn(p->log));
     if (!p->opened) {
         p->purges.end = log_end_offset(p->log); /* nobody knows what earlier processes purged */
         offset_times_begin(&p->watermark_times, log_end_offset(p->log), p->watermark_times.began_ms);
@@ -257,8 +260,8 @@ int replica_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t 
      * time. */
     int err = log_verify_and_read(p->log, offset, max_bytes, bound, min_one, aborted_to, s);
 
-    /* The read needs more than a lent lock allows. The job waits for the lender, and wakes the reader. */
-    if (err == OE_AGAIN && log_is_lent(p->log)) err = OE_UNVERIFIED;
+    /* The read needs the turn. The job waits for it, and wakes the reader. */
+    if (err == OE_AGAIN && !log_has_turn(p->log)) err = OE_UNVERIFIED;
 
     if (err == OE_UNVERIFIED && !p->verifying) {
         struct verification_job *v = xmalloc(sizeof *v);

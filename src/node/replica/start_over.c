@@ -146,7 +146,7 @@ static int append_chunk(const struct start_over *job, const struct chunk *chunk,
     int err = OE_NOT_LEADER;
     log_lock(log);
     if (follow_is_current(job->follow) && log_end_offset(log) == *next) {
-        log_keep_lock(log, KEEP_TO_CHANGE_HISTORY);
+        log_exclude_readers(log);
         err = log_append_follower(log, &args, &result);
         int write_err = log_write_queue(log, args.now_ms);
         if (write_err) err = write_err;

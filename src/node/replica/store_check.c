@@ -41,7 +41,7 @@ static int append_holes(struct replica *p, int64_t end, int64_t now_ms) {
                                        .now_ms = now_ms};
         batch_write_hole(hole, from, end - from > HOLE_OFFSETS ? from + HOLE_OFFSETS : end,
                          log_latest_epoch(p->log));
-        log_keep_lock(p->log, KEEP_FOR_TIERING);
+        log_exclude_readers(p->log);
         err = log_append_follower(p->log, &args, &result);
         if (!err) err = log_write_queue(p->log, now_ms);
     }

@@ -50,10 +50,10 @@ static int make_directory(struct log *l) {
 
     char path[LOG_PATH];
     log_path(l, path);
-    bool lent = log_lend(l);
+    bool released = log_release_state(l);
     int err = logdir_await_name(l);
     if (!err) err = fs_mkdir(log_fs(l), path);
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
     if (err && err != OE_EXISTS) return err;
     l->on_disk = true;
     l->open->dir_unsynced = true;
@@ -75,7 +75,7 @@ static int add_active_segment(struct log *l, int64_t base, int64_t now_ms) {
 }
 
 int log_prepare(struct log *l, int64_t now_ms) {
-    ASSERT(!l->is_lent);
+    ASSERT(log_has_turn(l));
     int err = log_open(l, now_ms);
     if (!err) err = log_begin_changes(l); /* a flush may have opened the segment before */
     if (err) return err;
@@ -147,7 +147,7 @@ int log_roll_at(struct log *l, int64_t base, int64_t now_ms) {
     int err = log_write_queue(l, now_ms);
     if (err) return err;
     ASSERT(!o->queued && !o->aborts.n); /* they belong to the old segment */
-    if (base > l->end) log_keep_lock(l, KEEP_FOR_GAP);
+    if (base > l->end) log_exclude_readers(l);
 
     if (o->count) {
         ASSERT(base > log_active(l)->base && base >= l->end);
@@ -161,9 +161,9 @@ int log_roll_at(struct log *l, int64_t base, int64_t now_ms) {
     char dir[LOG_PATH];
     log_path(l, dir);
     o->producers.end_offset = base;
-    bool lent = log_lend(l); /* readers use only the lists of transactions, and a snapshot does not */
+    bool released = log_release_state(l); /* readers use only the lists of transactions, and a snapshot does not */
     err = producers_snapshot_begin(&o->producers, log_fs(l), dir, false);
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
     if (err) return err;
     o->since_snapshot = 0;
 
@@ -260,7 +260,7 @@ static int make_room(struct log *l, const uint8_t *batch, size_t n, int64_t firs
     bool flushes_index = !rolls && index_may_overflow(l);
     bool aborts = is_abort_marker(batch, n);
 
-    /* The lock can be lent for work on files only while nothing is queued. */
+    /* A queued batch may have begun an epoch, and then the state could not be released for this work. */
     bool needs_files = rolls || flushes_index || (aborts && !log_active(l)->has_aborts);
     int err = needs_files || l->open->queued == QUEUE_MAX ? log_write_queue(l, now_ms) : 0;
     if (err) return err == OE_NOSPC ? UNDONE : err;
@@ -317,7 +317,7 @@ int log_flush_index(struct log *l, struct segment *s) {
 
     /* Whoever reads Kafka's file finds new epochs in the batches, but not that one was taken back. */
     if (l->open->epochs.taken) {
-        log_keep_lock(l, KEEP_FOR_EPOCHS);
+        log_exclude_readers(l);
         int err = epochs_note(&l->open->epochs, log_fs(l), dir);
         if (err) return err;
     }
@@ -353,10 +353,10 @@ static int save_producers(struct log *l, bool due) {
     char dir[LOG_PATH];
     log_path(l, dir);
 
-    bool lent = log_lend(l);
+    bool released = log_release_state(l);
     int err = due ? producers_snapshot_begin(&o->producers, log_fs(l), dir, true)
                   : producers_snapshot_some(&o->producers, log_fs(l), dir);
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
 
     if (!err && due) o->since_snapshot = 0;
     return err;
@@ -401,7 +401,7 @@ static int undo_write(struct log *l, int64_t now_ms) {
     struct log_open *o = l->open;
     struct segment *s = log_active(l);
     ASSERT(s->base <= l->end && l->end < o->next_offset); /* only bytes beyond the log end are cut */
-    log_keep_lock(l, KEEP_TO_REPAIR);
+    log_exclude_readers(l);
     log_drop_queue(l);
     if (!s->size) s->first_timestamp = -1;
 
@@ -430,9 +430,14 @@ static int write_batches(struct log *l, int64_t now_ms) {
     struct iovec iov[QUEUE_MAX];
     memcpy(iov, o->queue, (size_t)o->queued * sizeof *iov);
     enum reserve_claim claim = full_disk_set_claim(can_undo ? write_kind_claim(kind) : CLAIM_ALL);
+    struct file *file = s->files->data;
+
+    bool released = log_release_state(l);
     int64_t began_ns = clock_mono_ns();
-    int err = file_pwritev(s->files->data, iov, o->queued, s->size);
+    int err = file_pwritev(file, iov, o->queued, s->size);
     logdir_note_write(l->dir, began_ns, o->queued_bytes);
+    log_retake_state(l, released);
+
     full_disk_set_claim(claim);
     if (err != OE_NOSPC || !can_undo) return err;
 

@@ -36,11 +36,11 @@ int log_set_aside(struct log *l, struct segment *s, int64_t now_ms, bool snapsho
     bool has_snapshot = snapshot && producers_has_snapshot(&l->open->producers, s->base);
 
     /* No reader asks for a segment below the log start. */
-    bool lent = s != log_active(l) && s[1].base <= l->start && log_lend(l);
+    bool released = s != log_active(l) && s[1].base <= l->start && log_release_state(l);
     for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes && !err; i++)
         err = rename_deleted(l, s->base, suffixes[i]);
     if (!err && has_snapshot) err = rename_deleted(l, s->base, ".snapshot");
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
     if (err) return err;
 
     if (has_snapshot) producers_forget_snapshot(&l->open->producers, s->base);
@@ -62,7 +62,7 @@ int log_remove_segments(struct log *l, int from, int count, int64_t now_ms) {
     int err = count ? checksums_forget(l, from ? o->segments[from].base : 0, to) : 0;
     while (!err && done < count && !(err = log_set_aside(l, &o->segments[from + done], now_ms, true))) done++;
 
-    /* The lock may have been lent until here, so the list changes only now. */
+    /* The state may have been released until here, so the list changes only now. */
     memset(o->recent, 0, sizeof o->recent);
     o->bound_offset = -1;
     for (int i = 0; i < done; i++) {
@@ -100,7 +100,7 @@ static void move_start(struct log *l, int64_t start) {
 /* The checksum file may be new, and so may the log's folder. */
 static int save_start_durably(struct log *l) {
     char dir[LOG_PATH];
-    log_keep_lock(l, KEEP_FOR_LOG_START);
+    log_exclude_readers(l);
     int err = checksums_save_durably(l);
     if (err || !l->on_disk || (!l->open->dir_unsynced && !l->open->syncing_dir)) return err;
 
@@ -308,9 +308,9 @@ static int announce_cut(struct log *l, int64_t offset) {
 
 /* An empty .ottla-cut. It needs no sync: whatever of the log outlives a power cut comes after it. */
 int log_begin_anew(struct log *l) {
-    bool lent = log_lend(l);
+    bool released = log_release_state(l);
     int err = marker_create(l, MARKER_CUT, FS_TRUNC);
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
     if (err) return err;
     l->cut_offset = 0;
     l->cut_known = false;
@@ -321,7 +321,7 @@ void log_cut_done(struct log *l) {
     char path[LOG_PATH];
     ASSERT(log_is_locked(l));
     if (l->cut_offset < 0 || !l->cut_known || !l->on_disk) return;
-    log_keep_lock(l, KEEP_TO_CHANGE_HISTORY);
+    log_exclude_readers(l);
     log_path(l, path);
     /* Names that the cut took away must not come back without it: snapshots of another history. */
     int err = fs_sync_dir(log_fs(l), path);
@@ -391,7 +391,7 @@ int log_truncate_fully(struct log *l, int64_t new_start, int64_t now_ms) {
     if (err) return err;
     ASSERT(!l->open->queued);
     log_await_flush(l);
-    log_keep_lock(l, KEEP_TO_CHANGE_HISTORY);
+    log_exclude_readers(l);
     err = logdir_begin_changes(l->dir);
     if (!err) err = announce_cut(l, 0);
     if (!err) err = truncate_fully(l, new_start, now_ms);
@@ -438,7 +438,7 @@ int log_truncate_to(struct log *l, int64_t offset, int64_t now_ms) {
     if (err) return err;
     ASSERT(offset >= 0 && !l->open->queued);
     log_await_flush(l);
-    log_keep_lock(l, KEEP_TO_CHANGE_HISTORY);
+    log_exclude_readers(l);
     if (offset >= l->end) {
         epochs_truncate_end(&l->open->epochs, l->end);
         return 0;

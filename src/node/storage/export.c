@@ -98,10 +98,10 @@ static int keep_snapshot(struct exporting *e, struct log *l) {
 /* The snapshot at the first segment's base is unusable. Readers use no snapshot, so they continue. */
 static int drop_first_snapshot(struct exporting *e, struct log *l) {
     log_admit_readers(l);
-    bool lent = log_lend_or_keep(l, KEEP_TO_REPAIR);
+    bool released = log_release_or_exclude(l);
     int err = logdir_begin_changes(l->dir);
     if (!err) err = producers_delete_snapshot(&l->open->producers, e->fs, e->dir, e->out->base);
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
     return err;
 }
 

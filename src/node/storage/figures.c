@@ -42,7 +42,7 @@ static void add_segment(void *to, const char *name, bool is_dir) {
 }
 
 bool log_needs_listing(const struct log *l) {
-    return !l->open && l->on_disk && !l->listing && !log_is_lent(l) && !log_is_offline(l);
+    return !l->open && l->on_disk && !l->listing && log_has_turn(l) && !log_is_offline(l);
 }
 
 void log_list_files(struct log *l) {

@@ -70,7 +70,7 @@ static int collect(struct log *l, struct work *w) {
     int err = o->count ? segment_open(l, log_active(l), true) : 0;
     if (!err && o->count) w->active = file_ref(log_active(l)->files->data);
     if (!err && o->checksums.size) err = checksums_save(l);
-    log_keep_lock(l, KEEP_FOR_EPOCHS);
+    log_exclude_readers(l);
     if (!err) err = epochs_settle(&o->epochs, log_fs(l), w->path);
     if (err) return err;
     w->checksums = l->checksums_written;
@@ -159,7 +159,7 @@ static int run_flush(struct log *l, int64_t now_ms) {
         log_lock(l);
         if (!err) err = sync_closed_files(l, &w);
         if (!err) err = check_missing(l, &w);
-        log_keep_lock(l, KEEP_FOR_EPOCHS);
+        log_exclude_readers(l);
         if (w.epochs) epochs_end(&o->epochs, log_fs(l), w.path, err);
     }
     ASSERT(l->open == o && o->flushing);

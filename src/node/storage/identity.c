@@ -61,9 +61,9 @@ int identity_write(struct log *l) {
     ASSERT(l->on_disk);
 
     log_path(l, dir);
-    bool lent = log_lend(l);
+    bool released = log_release_state(l);
     int err = identity_write_files(log_fs(l), dir, &l->topic_id);
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
     l->metadata = !err;
     l->open->dir_unsynced = true;
     return err;
@@ -121,7 +121,7 @@ static bool is_near(const struct uuid *a, const struct uuid *b) {
 /* The id of the log's files; zero: they have none. expected: the id that the metadata has, or zero. */
 static struct uuid read_topic_id(struct log *l, const struct uuid *expected) {
     struct uuid written = {0}, named = {0};
-    log_keep_lock(l, KEEP_TO_OPEN_OR_CLOSE);
+    log_exclude_readers(l);
     read_metadata(l, &written);
     l->metadata = !uuid_is_zero(&written) && uuid_equal(&written, expected);
     if (l->metadata) return written;

@@ -66,7 +66,8 @@ struct log *log_new(struct logdir *d, const char *name, const struct log_config 
     int32_t partition;
     if (n > 255 || strchr(name, '/') || !split_name(name, &topic_len, &partition)) return NULL;
     struct log *l = xcalloc_lines(sizeof *l + n + 1);
-    mutex_init(&l->lock);
+    mutex_init(&l->turn);
+    mutex_init(&l->state_lock);
     l->dir = d;
     l->config = c;
     l->topic_len = topic_len;
@@ -85,14 +86,13 @@ void log_free_open(struct log *l) {
     struct log_open *o = l->open;
     ASSERT(log_is_locked(l));
     if (!o) return;
-    ASSERT(!o->flushing && !o->flush_waiters && !l->is_lent);
+    ASSERT(!o->flushing && !o->flush_waiters && !l->is_state_released);
     journal_end_bypass(l);
     if (l->keys) key_notes_clear(l->keys);
     for (int i = 0; i < o->count; i++) segment_free(&o->segments[i]);
     producers_free(&o->producers);
     epochs_free(&o->epochs);
     cond_destroy(&o->flushed);
-    cond_destroy(&o->reclaimed);
     if (o->segments) free(o->segments - o->gone);
     free(o->verified);
     free(o->queue);
@@ -106,12 +106,16 @@ void log_free_open(struct log *l) {
 
 void log_free(struct log *l) {
     ASSERT(!atomic_load(&l->pins));
-    mutex_lock(&l->lock); /* only open_files.c may have it, and briefly: a loop need not be left */
+
+    /* Not log_lock, because a loop may get here. Only open_files.c may have the state, and briefly. */
+    mutex_lock(&l->turn);
+    mutex_lock(&l->state_lock);
     log_free_open(l);
     logdir_flush_never(l);
     damage_clear(l);
     log_unlock(l);
-    mutex_destroy(&l->lock);
+    mutex_destroy(&l->turn);
+    mutex_destroy(&l->state_lock);
     log_forget_listing(l);
     free(l->keys);
     free(l->journal);
@@ -168,9 +172,9 @@ bool log_set_config(struct log *l, const struct log_config *c) {
 int log_begin_changes(struct log *l) {
     if (atomic_load_explicit(&l->dir->changing, memory_order_acquire)) return 0;
 
-    bool lent = log_lend_or_keep(l, KEEP_FOR_BOOKKEEPING);
+    bool released = log_release_or_exclude(l);
     int err = logdir_begin_changes(l->dir);
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
     return err;
 }
 
@@ -226,12 +230,11 @@ int log_open(struct log *l, int64_t now_ms) {
     if (now_ms > l->last_used) l->last_used = now_ms;
     if (l->open) return logdir_is_offline(l->dir) ? OE_OFFLINE : 0;
     if (logdir_is_offline(l->dir)) return OE_OFFLINE;
-    if (this_thread.hurries) return OE_AGAIN;
+    if (this_thread.hurries || log_turns_reader_away(l)) return OE_AGAIN;
     struct log_open *o = l->open = xcalloc_lines(sizeof *o);
     l->retain_at = 0;
     log_forget_listing(l);
     cond_init(&o->flushed);
-    cond_init(&o->reclaimed);
     o->unflushed_since = o->sync_at = o->writeback_at = INT64_MAX;
     o->active_since = now_ms;
     o->bound_offset = -1;
@@ -239,7 +242,7 @@ int log_open(struct log *l, int64_t now_ms) {
     o->newest_since_ms = INT64_MIN;
     checksums_init(&o->checksums);
     producers_init(&o->producers, l->end);
-    if (l->on_disk) log_keep_lock(l, KEEP_TO_OPEN_OR_CLOSE);
+    if (l->on_disk) log_exclude_readers(l);
     int err = l->on_disk ? recover_log(l, now_ms) : 0;
     if (err) {
         log_free_open(l);
@@ -285,7 +288,7 @@ int log_close_idle(struct log *l, int64_t now_ms) {
     ASSERT(log_is_locked(l));
     if (!o) return 0;
     if (o->queued || o->flushing || o->flush_waiters || l->cleaning) return OE_AGAIN;
-    log_keep_lock(l, KEEP_TO_OPEN_OR_CLOSE);
+    log_exclude_readers(l);
     int err = 0;
     bool offline = logdir_is_offline(l->dir);
     if (o->count && !offline) {

@@ -1,7 +1,7 @@
 /* One partition on disk (UnifiedLog, LocalLog of the reference).
  *
- * A log has its own mutex. A function marked [locked] is called with it held (log_lock), one marked [free]
- * takes it itself; log_lock.h says how readers get it while its holder needs the disk. A log opens itself on
+ * A log has its own lock. A function marked [locked] is called with it held (log_lock), one marked [free]
+ * takes it itself; log_lock.h says how readers get in while a writer needs the disk. A log opens itself on
  * first use and may be closed again when it is idle (log_close_idle); a closed one is a few hundred bytes.
  *
  * Errors: OE_RANGE (offset outside), OE_OFFLINE (its directory has failed), OE_IO/OE_NOSPC (which take the

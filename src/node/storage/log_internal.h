@@ -5,7 +5,7 @@
  *   recover*.c   from files to a log             segment*.c   one segment; index.c
  *   identity.c   which topic it is of            remote_part.c     a remote part; export.c
  *   open_files.c how many of them are open       writeback.c  so that a flush has little to do
- *   log_lock.c   its lock, and lending it        markers.c    small files that record its state
+ *   log_lock.c   its turn and state lock         markers.c    small files that record its state
  *   figures.c    its size while it is closed
  * README.md has the folders.
  *
@@ -120,9 +120,7 @@ struct log_open {
     int64_t newest_since_ms;      /* since then; monotonic */
     struct checksums checksums;
     uint8_t checksums_loss; /* enum checksums_loss */
-    struct cond flushed;
-    struct cond reclaimed;   /* the lock is no longer lent */
-    bool turns_readers_away; /* until then */
+    struct cond flushed; /* with the turn */
     int flush_waiters;
     bool flushing, dir_unsynced, rolled;
     bool syncing_dir;      /* the flush that runs has cleared dir_unsynced */
@@ -131,8 +129,8 @@ struct log_open {
     int retained;          /* segments that retention has deleted, and has not logged yet */
 };
 
-/* What the thread that has a log's mutex may do (log_lock.h). */
-enum log_hold { HOLD_NONE, HOLD_PLAIN, HOLD_ADMITS_READERS, HOLD_KEPT };
+/* What the thread that has a log's state lock may do (log_lock.h). The last three have the turn. */
+enum log_hold { HOLD_NONE, HOLD_STATE_ONLY, HOLD_PLAIN, HOLD_ADMITS_READERS, HOLD_EXCLUDES_READERS };
 
 /* Which offsets of a closed log are right. An open log knows both. */
 enum log_known { OFFSETS_UNKNOWN, END_KNOWN /* from an earlier run */, START_AND_END_KNOWN };
@@ -145,9 +143,11 @@ enum written_source {
 };
 
 struct log {
-    struct mutex lock;
-    uint8_t hold; /* enum log_hold */
-    bool is_lent; /* changes with the mutex, and only by the lender */
+    struct mutex turn, state_lock; /* log_lock.h; "the lock" means both */
+    uint8_t hold;                  /* enum log_hold */
+    bool is_state_released;        /* by a writer that waits for the disk */
+    _Atomic bool is_turn_busy, is_state_busy; /* a loop has waited for the present holder in vain */
+    _Atomic bool reader_needs_turn;
     int32_t partition;
     struct logdir *_Atomic dir;              /* changes, with the lock, when the log is moved */
     const struct log_config *_Atomic config; /* changes with the lock, or while it must be read */
@@ -251,7 +251,7 @@ void log_note_start(struct log *l);
 int log_failed(struct log *l, int err, const char *doing);
 /* The same; damage is looked for from that offset on. */
 int log_read_failed(struct log *l, int64_t offset, int err, const char *doing);
-/* logdir_begin_changes for its directory. May lend the lock. */
+/* logdir_begin_changes for its directory. May release the state. */
 int log_begin_changes(struct log *l);
 struct log *log_new(struct logdir *d, const char *name, const struct log_config *c);
 void log_free(struct log *l); /* closes without writing */
@@ -299,7 +299,7 @@ int segment_trim(struct log *l, struct segment *s); /* gives back what was preal
 int segment_reset_index(struct log *l, struct segment *s);
 int segment_rebuild_index(struct log *l, struct segment *s);
 int segment_drop_index(struct log *l, struct segment *s); /* they are rebuilt when they are needed */
-/* Makes the file of a new active segment, and then adds that to the log. May lend the lock. */
+/* Makes the file of a new active segment, and then adds that to the log. May release the state. */
 int segment_create(struct log *l, int64_t base);
 /* interval: index.interval.bytes */
 void segment_note(uint32_t interval, struct segment *s, const uint8_t *batch, uint32_t position,

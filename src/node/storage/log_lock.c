@@ -1,92 +1,123 @@
-/* A log's lock: the functions of log.h and log_lock.h that take, lend and release it.
- *
- * The lock is a mutex and the flag `is_lent`. A lender sets the flag and releases the mutex. Readers need
- * only the mutex; all others also wait until the flag is clear. */
+/* The functions of log.h and log_lock.h that take and release a log's turn and its state lock. Both are
+ * mutexes, and the turn is taken first. */
 #include "node/storage/log_lock.h"
 
 #include "base/assert.h"
 #include "base/io/clock.h"
-#include "base/io/relay.h"
 #include "base/io/sim/sim_host.h"
 #include "base/io/sim/sim_locks.h"
 #include "node/storage/log_internal.h"
 
-/* A lock that is held for longer is probably held for the disk. */
-enum { BRIEFLY_NS = 200 * 1000 };
+enum { BRIEFLY_NS = 200 * 1000 }; /* a lock that is held for longer is probably held for the disk */
 enum { SIM_BUSY_ONE_IN = 32 };
 
-static bool forbids_disk(enum log_hold hold) { return hold == HOLD_PLAIN || hold == HOLD_ADMITS_READERS; }
+static bool forbids_disk(enum log_hold hold) { return hold != HOLD_NONE && hold != HOLD_EXCLUDES_READERS; }
 
-/* With the mutex. */
+/* With the state lock. */
 static void set_hold(struct log *l, enum log_hold hold) {
     if (simulated()) sim_count_log_locks(forbids_disk(hold) - forbids_disk(l->hold));
     l->hold = (uint8_t)hold;
 }
 
-/* ---- taking and releasing ---- */
-
-static void take_mutex(struct log *l) {
-    if (simulated())
-        sim_check_may_wait("locks a log");
-    else if (mutex_trylock(&l->lock))
-        return;
-    if (relay_waits_for_thread() && mutex_lock_until(&l->lock, clock_mono_ns() + BRIEFLY_NS)) return;
-
-    relay_hand_over();
-    mutex_lock(&l->lock);
+static void unlock_state(struct log *l) {
+    set_hold(l, HOLD_NONE);
+    atomic_store_explicit(&l->is_state_busy, false, memory_order_relaxed);
+    mutex_unlock(&l->state_lock);
 }
 
-static bool must_wait(const struct log *l, bool reads) {
-    return l->is_lent && (!reads || l->open->turns_readers_away);
+/* ---- threads that may wait ---- */
+
+static void lock_state(struct log *l, enum log_hold hold) {
+    if (simulated()) sim_check_may_wait("locks a log");
+    mutex_lock(&l->state_lock);
+    set_hold(l, hold);
 }
 
-/* With the mutex, which it releases while it waits. */
-static void await_turn(struct log *l, bool reads) {
-    while (must_wait(l, reads)) {
-        relay_hand_over();
-        cond_wait(&l->open->reclaimed, &l->lock);
+void log_lock(struct log *l) {
+    mutex_lock(&l->turn);
+    lock_state(l, HOLD_PLAIN);
+}
+
+void log_lock_to_read(struct log *l) {
+    if (atomic_exchange(&l->reader_needs_turn, false))
+        log_lock(l);
+    else
+        lock_state(l, mutex_trylock(&l->turn) ? HOLD_PLAIN : HOLD_STATE_ONLY);
+}
+
+/* Gives up the turn if it fails. */
+static bool lock_state_until(struct log *l, bool has_turn, int64_t until_ns) {
+    if (mutex_lock_until(&l->state_lock, until_ns)) {
+        set_hold(l, has_turn ? HOLD_PLAIN : HOLD_STATE_ONLY);
+        return true;
     }
+    if (has_turn) mutex_unlock(&l->turn);
+    return false;
 }
 
-static void lock(struct log *l, bool reads) {
-    take_mutex(l);
-    await_turn(l, reads);
-    set_hold(l, HOLD_PLAIN);
-}
-
-static bool lock_within(struct log *l, bool reads, int ms) {
+bool log_lock_within(struct log *l, int ms) {
     int64_t until_ns = clock_mono_ns() + ms * INT64_C(1000000);
-    if (!mutex_lock_until(&l->lock, until_ns)) return false;
+    return mutex_lock_until(&l->turn, until_ns) && lock_state_until(l, true, until_ns);
+}
 
-    bool has_time = ms > 0;
-    while (has_time && must_wait(l, reads))
-        has_time = cond_wait_until(&l->open->reclaimed, &l->lock, until_ns);
-    if (must_wait(l, reads)) {
-        mutex_unlock(&l->lock);
+bool log_lock_to_read_within(struct log *l, int ms) {
+    return lock_state_until(l, mutex_trylock(&l->turn), clock_mono_ns() + ms * INT64_C(1000000));
+}
+
+/* ---- loops ---- */
+
+/* is_busy remembers a failure until the holder is done, so a long hold costs the loops one wait, and not one
+ * for each request. */
+static bool lock_briefly(struct mutex *m, _Atomic bool *is_busy) {
+    if (simulated() && !(sim_draw(sim_running) % SIM_BUSY_ONE_IN)) return false;
+    if (mutex_trylock(m)) return true;
+    if (*is_busy) return false;
+
+    *is_busy = !mutex_lock_until(m, clock_mono_ns() + BRIEFLY_NS);
+    return !*is_busy;
+}
+
+bool log_try_lock_to_read(struct log *l) {
+    if (!lock_briefly(&l->state_lock, &l->is_state_busy)) return false;
+    set_hold(l, HOLD_STATE_ONLY);
+    return true;
+}
+
+bool log_try_lock(struct log *l) {
+    if (!lock_briefly(&l->turn, &l->is_turn_busy)) return false;
+    if (!lock_briefly(&l->state_lock, &l->is_state_busy)) {
+        mutex_unlock(&l->turn);
         return false;
     }
     set_hold(l, HOLD_PLAIN);
     return true;
 }
 
-void log_lock(struct log *l) { lock(l, false); }
-void log_lock_to_read(struct log *l) { lock(l, true); }
-bool log_lock_within(struct log *l, int ms) { return lock_within(l, false, ms); }
-bool log_lock_to_read_within(struct log *l, int ms) { return lock_within(l, true, ms); }
-
-bool log_try_lock_to_read(struct log *l) {
-    if (simulated() && !(sim_draw(sim_running) % SIM_BUSY_ONE_IN)) return false;
-    if (!mutex_trylock(&l->lock) && !mutex_lock_until(&l->lock, clock_mono_ns() + BRIEFLY_NS)) return false;
-    set_hold(l, HOLD_PLAIN);
-    return true;
-}
+/* ---- with the lock ---- */
 
 void log_unlock(struct log *l) {
-    set_hold(l, HOLD_NONE);
-    mutex_unlock(&l->lock);
+    bool has_turn = log_has_turn(l);
+    unlock_state(l);
+    if (!has_turn) return;
+
+    atomic_store_explicit(&l->is_turn_busy, false, memory_order_relaxed);
+    mutex_unlock(&l->turn);
 }
 
-bool log_is_locked(const struct log *l) { return mutex_is_held(&l->lock); }
+bool log_is_locked(const struct log *l) { return mutex_is_held(&l->state_lock); }
+bool log_has_turn(const struct log *l) { return l->hold != HOLD_STATE_ONLY; }
+
+void log_take_turn(struct log *l) {
+    if (log_has_turn(l)) return;
+    log_unlock(l);
+    log_lock(l);
+}
+
+bool log_turns_reader_away(struct log *l) {
+    if (log_has_turn(l)) return false;
+    l->reader_needs_turn = true; /* it will try again, and must not spin */
+    return true;
+}
 
 void log_let_others(struct log *l) {
     log_unlock(l);
@@ -97,70 +128,56 @@ void log_let_others(struct log *l) {
 void log_wait_for_flush_signal(struct log *l) {
     enum log_hold hold = l->hold;
     struct log_open *o = l->open;
-    ASSERT(!l->is_lent);
+    ASSERT(log_has_turn(l));
 
     o->flush_waiters++; /* the log stays open */
-    set_hold(l, HOLD_NONE);
-    cond_wait(&o->flushed, &l->lock);
-    await_turn(l, false);
-    set_hold(l, hold);
+    unlock_state(l);
+    cond_wait(&o->flushed, &l->turn);
+    lock_state(l, hold);
     o->flush_waiters--;
 }
 
-/* ---- readers ---- */
-
-bool log_is_lent(const struct log *l) { return l->is_lent; }
-
-void log_await_lender(struct log *l) {
-    if (!l->is_lent) return;
-
-    set_hold(l, HOLD_NONE);
-    await_turn(l, false);
-    set_hold(l, HOLD_PLAIN);
-}
-
-bool log_turns_reader_away(struct log *l) {
-    if (l->is_lent) l->open->turns_readers_away = true; /* it will try again, and must not spin */
-    return l->is_lent;
-}
-
-/* ---- holders ---- */
+/* ---- writers ---- */
 
 void log_admit_readers(struct log *l) {
-    ASSERT(log_is_locked(l) && l->hold != HOLD_NONE && !l->is_lent);
+    ASSERT(log_is_locked(l) && l->hold != HOLD_NONE && log_has_turn(l));
     set_hold(l, HOLD_ADMITS_READERS);
 }
 
-void log_keep_lock(struct log *l, enum keep_reason why) {
-    ASSERT(log_is_locked(l) && !l->is_lent);
-    set_hold(l, HOLD_KEPT);
+void log_exclude_readers(struct log *l) {
+    ASSERT(log_is_locked(l) && log_has_turn(l));
+    set_hold(l, HOLD_EXCLUDES_READERS);
 }
 
-bool log_lend(struct log *l) {
+/* A queued batch may have begun a segment or an epoch that lies beyond the log end. */
+static bool is_as_between_appends(const struct log *l) {
     const struct log_open *o = l->open;
-    ASSERT(!l->is_lent);
-    if (l->hold != HOLD_ADMITS_READERS) return false;
-    if (!o) log_keep_lock(l, KEEP_TO_OPEN_OR_CLOSE);
-    if (!o || o->queued || (o->count && log_active(l)->base > l->end)) return false;
+    if (o->count && log_active(l)->base > l->end) return false;
+    return !o->epochs.n || o->epochs.at[o->epochs.n - 1].offset <= l->end;
+}
 
-    l->is_lent = true;
-    log_unlock(l);
+bool log_release_state(struct log *l) {
+    ASSERT(log_has_turn(l) && !l->is_state_released);
+    if (l->hold != HOLD_ADMITS_READERS) return false;
+    if (!l->open) log_exclude_readers(l);
+    if (!l->open || !is_as_between_appends(l)) return false;
+
+    l->is_state_released = true;
+    unlock_state(l);
     if (simulated()) sim_may_stall();
     return true;
 }
 
-bool log_lend_or_keep(struct log *l, enum keep_reason why) {
-    if (log_lend(l)) return true;
-    log_keep_lock(l, why);
+bool log_release_or_exclude(struct log *l) {
+    if (log_release_state(l)) return true;
+    log_exclude_readers(l);
     return false;
 }
 
-void log_reclaim(struct log *l, bool lent) {
-    if (!lent) return;
+void log_retake_state(struct log *l, bool released) {
+    if (!released) return;
 
-    take_mutex(l);
-    ASSERT(l->is_lent);
-    l->is_lent = l->open->turns_readers_away = false;
-    set_hold(l, HOLD_ADMITS_READERS);
-    cond_broadcast(&l->open->reclaimed);
+    lock_state(l, HOLD_ADMITS_READERS);
+    ASSERT(l->is_state_released);
+    l->is_state_released = false;
 }

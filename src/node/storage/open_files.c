@@ -27,32 +27,32 @@ static void queue_for_closing(struct closing *x, struct file **f) {
     *f = NULL;
 }
 
-/* The thread that has lent the log's lock may be working on the active segment, or on the next one. */
-static bool is_used_by_lender(const struct segment_files *f) {
+/* A writer that has released the log's state may be working on the active segment, or on the next one. */
+static bool is_used_by_writer(const struct segment_files *f) {
     const struct log *l = f->log;
-    return l->is_lent && (!l->open->count || f->base >= log_active(l)->base);
+    return l->is_state_released && (!l->open->count || f->base >= log_active(l)->base);
 }
 
-/* A lender opens only the segment that it creates, which is not in the log yet. Any other caller has the
- * log's mutex, even if the lock is lent. */
-static bool is_opened_by_lender(const struct segment_files *f) {
+/* Such a writer opens only the segment that it creates, which is not in the log yet. Any other caller has the
+ * state lock. */
+static bool is_opened_by_writer(const struct segment_files *f) {
     const struct log *l = f->log;
-    return l->is_lent && (!l->open->count || f->base > log_active(l)->base);
+    return l->is_state_released && (!l->open->count || f->base > log_active(l)->base);
 }
 
-/* With the cache's lock, and the mutex of the log of `opening`, unless that is NULL. False: some of it is in
+/* With the cache's lock, and the state lock of the log of `opening`, unless that is NULL. False: some of it is in
  * use. */
 static bool close_one(struct open_files *c, struct segment_files *f, const struct segment_files *opening,
                       struct closing *x) {
     struct log *l = f->log;
     const struct log *own = opening ? opening->log : NULL;
     ASSERT(f->in == c);
-    if (l != own && !mutex_trylock(&l->lock)) return false;
+    if (l != own && !mutex_trylock(&l->state_lock)) return false;
 
-    /* A lender that creates a segment has finished the active one. */
-    bool is_rolled = opening && l == own && is_opened_by_lender(opening);
-    if (is_used_by_lender(f) && !is_rolled) {
-        if (l != own) mutex_unlock(&l->lock);
+    /* A writer that creates a segment has finished the active one. */
+    bool is_rolled = opening && l == own && is_opened_by_writer(opening);
+    if (is_used_by_writer(f) && !is_rolled) {
+        if (l != own) mutex_unlock(&l->state_lock);
         return false;
     }
 
@@ -64,7 +64,7 @@ static bool close_one(struct open_files *c, struct segment_files *f, const struc
         heap_remove(&c->by_age, &f->age);
         segment_was_closed(l, f);
     }
-    if (l != own) mutex_unlock(&l->lock);
+    if (l != own) mutex_unlock(&l->state_lock);
     return idle;
 }
 
@@ -79,8 +79,8 @@ static void age_again(struct open_files *c, struct segment_files *f, int64_t whe
 static int close_oldest(struct open_files *c, const struct segment_files *opening, int n) {
     struct closing x = {.n = 0};
     struct heap_node *first;
-    bool is_lender = opening && is_opened_by_lender(opening);
-    if (is_lender) mutex_lock(&opening->log->lock);
+    bool is_writer = opening && is_opened_by_writer(opening);
+    if (is_writer) mutex_lock(&opening->log->state_lock);
 
     mutex_lock(&c->lock);
     int64_t now = atomic_fetch_add(&c->opened, 1) + 1;
@@ -97,7 +97,7 @@ static int close_oldest(struct open_files *c, const struct segment_files *openin
     }
     mutex_unlock(&c->lock);
 
-    if (is_lender) mutex_unlock(&opening->log->lock);
+    if (is_writer) mutex_unlock(&opening->log->state_lock);
     for (int i = 0; i < x.n; i++) file_unref(x.files[i]);
     return x.n;
 }

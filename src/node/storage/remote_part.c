@@ -72,7 +72,7 @@ int log_lower_start(struct log *l, int64_t start, int64_t now_ms) {
     bool moves = !err && l->config->remote_storage && start < log_start_offset(l);
 
     if (moves) {
-        log_keep_lock(l, KEEP_FOR_TIERING);
+        log_exclude_readers(l);
         err = log_prepare(l, now_ms);
         if (!err) err = marker_write(l, MARKER_REMOTE, start, l->start);
         if (!err) move_local_start(l, start, l->start);
@@ -102,7 +102,7 @@ bool log_is_blank(const struct log *l) {
 int log_note_no_records(struct log *l, int64_t now_ms) {
     ASSERT(!l->end);
 
-    log_keep_lock(l, KEEP_FOR_TIERING);
+    log_exclude_readers(l);
     int err = log_prepare(l, now_ms);
     if (!err) err = marker_write(l, MARKER_REMOTE, 0, 0);
     if (!err) err = fs_sync_dir(log_fs(l), logdir_path(l->dir));
@@ -113,7 +113,7 @@ int log_note_no_records(struct log *l, int64_t now_ms) {
 int log_note_unchecked(struct log *l, int64_t now_ms) {
     if (log_unchecked_from(l) <= l->end) return 0;
 
-    log_keep_lock(l, KEEP_FOR_TIERING);
+    log_exclude_readers(l);
     int err = log_prepare(l, now_ms);
     if (!err) err = marker_write(l, MARKER_UNCHECKED, l->end, INT64_MAX);
     if (err == OE_NOSPC) return err;
@@ -127,7 +127,7 @@ int64_t log_unchecked_from(const struct log *l) {
 }
 
 void log_forget_unchecked(struct log *l) {
-    log_keep_lock(l, KEEP_FOR_TIERING);
+    log_exclude_readers(l);
     marker_remove(l, MARKER_UNCHECKED);
 }
 
@@ -154,7 +154,7 @@ int log_put_snapshot(struct log *l, int64_t base, const void *bytes, size_t len)
     char dir[LOG_PATH], path[LOG_PATH];
     log_path(l, dir);
     log_file_path(l, base, ".snapshot", path);
-    log_keep_lock(l, KEEP_FOR_TIERING);
+    log_exclude_readers(l);
 
     /* One that is being written may be this very one, and only appends would finish it. */
     int err = logdir_begin_changes(l->dir);
@@ -383,9 +383,9 @@ static int note_drop(struct log *l, const struct lineage *lineage, int64_t to) {
     log_lock(l);
     bool holds = !l->deleted && l->open && count_droppable(l, lineage, to);
     log_admit_readers(l);
-    bool lent = log_lend(l);
+    bool released = log_release_state(l);
     err = holds ? fs_rename(fs, next, note) : fs_unlink(fs, next);
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
     log_unlock(l);
     if (!err && !holds) err = OE_AGAIN;
     return err ? err : fs_sync_dir(fs, dir);

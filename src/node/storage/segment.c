@@ -162,9 +162,9 @@ int segment_create(struct log *l, int64_t base) {
     ASSERT(base >= l->end); /* a file of that name has no records of the log */
     struct segment created = {.base = base};
 
-    bool lent = log_lend(l);
+    bool released = log_release_state(l);
     int err = create_file(l, &created);
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
     if (err) {
         segment_close(&created);
         return err;
@@ -270,7 +270,7 @@ int segment_load_index(struct log *l, struct segment *s) {
 
 static int rebuild_index(struct log *l, struct segment *s) {
     if (this_thread.hurries || log_turns_reader_away(l)) return OE_AGAIN;
-    log_keep_lock(l, KEEP_TO_REPAIR);
+    log_exclude_readers(l);
     LOG_WARN("storage", "%s: the index of segment %lld is missing or wrong and is rebuilt", l->name,
              (long long)s->base);
     int err = logdir_begin_changes(l->dir);
@@ -371,12 +371,12 @@ static int flush_index(struct log *l, struct segment *s, struct index *x, const 
     log_file_path(l, s->base, suffix, path);
     struct file *file = x->file ? file_ref(x->file) : NULL;
 
-    /* The files of any other segment may be closed and freed while the lock is lent. */
-    bool lent = s == log_active(l) && log_lend(l);
+    /* The files of any other segment may be closed and freed while the state is released. */
+    bool released = s == log_active(l) && log_release_state(l);
     int err = file ? 0 : fs_open(log_fs(l), path, FS_WRITE | FS_CREATE, &file);
     if (!err) err = index_write_tail(x, file);
     file_unref(file);
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
 
     if (!err) index_note_tail_written(x);
     return err;
@@ -411,9 +411,9 @@ int segment_trim(struct log *l, struct segment *s) {
     if (size <= s->size) return size < 0 ? (int)size : 0;
 
     struct file *file = file_ref(s->files->data);
-    bool lent = log_lend(l);
+    bool released = log_release_state(l);
     err = file_truncate(file, s->size);
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
     file_unref(file);
     return err;
 }
@@ -467,7 +467,7 @@ int segment_rewind_index(struct log *l, struct segment *s, uint32_t size) {
 
 /* From all whole batches; the segment's size is right. */
 int segment_rebuild_index(struct log *l, struct segment *s) {
-    log_keep_lock(l, KEEP_TO_REPAIR);
+    log_exclude_readers(l);
     int err = segment_open(l, s, false);
     if (!err) err = segment_reset_index(l, s);
     if (err) return err;
@@ -495,7 +495,7 @@ int segment_rebuild_index(struct log *l, struct segment *s) {
 int segment_drop_index(struct log *l, struct segment *s) {
     static const char *const suffixes[] = {".index", ".timeindex"};
     char path[LOG_PATH];
-    log_keep_lock(l, KEEP_TO_REPAIR);
+    log_exclude_readers(l);
     int err = logdir_begin_changes(l->dir);
     for (int i = 0; i < 2 && (!err || err == OE_NOTFOUND); i++) {
         log_file_path(l, s->base, suffixes[i], path);

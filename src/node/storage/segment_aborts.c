@@ -253,11 +253,11 @@ int segment_open_aborts(struct log *l, struct segment *s, struct file **f) {
     log_file_path(l, s->base, ".txnindex", path);
 
     /* Only a segment's first abort creates the file, unless somebody has removed it. */
-    bool lent = !s->has_aborts && log_lend(l);
+    bool released = !s->has_aborts && log_release_state(l);
     int err = fs_open(log_fs(l), path, s->has_aborts ? FS_WRITE : FS_WRITE | FS_CREATE, f);
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
     if (err == OE_NOTFOUND && s->has_aborts) {
-        log_keep_lock(l, KEEP_TO_REPAIR);
+        log_exclude_readers(l);
         err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE, f);
     }
     if (err) return err;

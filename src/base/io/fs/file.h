@@ -29,7 +29,9 @@ enum fs_open_flags {
     FS_TRUNC = 8,
     /* Past the page cache, where the file system can do that. Writes must be whole blocks of 4 KiB, from
      * memory that is aligned likewise. */
-    FS_DIRECT = 16
+    FS_DIRECT = 16,
+    /* Reads do not update its access time, if that is allowed. The update may wait for the disk. */
+    FS_NO_ATIME = 32
 };
 
 struct fs_stat {

@@ -15,7 +15,7 @@ void checksums_init(struct checksums *checksums) {
 
 void checksums_touch(struct log *l, struct segment *s) {
     s->unsaved = true;
-    if (l->is_lent) l->open->checksums.touched_by_reader = true;
+    if (l->is_state_released) l->open->checksums.touched_by_reader = true;
     if (s->base < l->open->checksums.unsaved_from) l->open->checksums.unsaved_from = s->base;
 }
 
@@ -129,10 +129,10 @@ static bool start_is_unsaved(const struct log *l) {
     return saved >= 0 ? saved != log_start_offset(l) : l->start_moved;
 }
 
-/* Before the whole file is written. Returns what log_reclaim takes. */
-static bool lend_for_rewrite(struct log *l) {
-    if (start_is_unsaved(l)) log_keep_lock(l, KEEP_FOR_LOG_START);
-    return log_lend_or_keep(l, KEEP_FOR_BOOKKEEPING);
+/* Before the whole file is written. Returns what log_retake_state takes. */
+static bool release_for_rewrite(struct log *l) {
+    if (start_is_unsaved(l)) log_exclude_readers(l);
+    return log_release_or_exclude(l);
 }
 
 /* OE_NOTFOUND: somebody has removed or replaced the file. */
@@ -143,12 +143,12 @@ static int append_entries(struct log *l, struct strbuf *entries) {
     identity_checksums_path(l, path);
     checksum_file_add_commit(entries, l->open->epochs.saved ? NULL : &l->open->epochs);
 
-    bool lent = !start_is_unsaved(l) && log_lend(l);
+    bool released = !start_is_unsaved(l) && log_release_state(l);
     int err = fs_open(log_fs(l), path, FS_WRITE, &file);
     if (!err && file_size(file) != checksums->size) err = OE_NOTFOUND;
     if (!err) err = file_pwrite(file, entries->s, entries->len, checksums->size);
     file_unref(file);
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
     if (err) return err;
 
     checksums->size += (int64_t)entries->len;
@@ -198,14 +198,14 @@ static int overwrite_file(struct log *l, const void *bytes, size_t n) {
     struct file *file = NULL;
     identity_checksums_path(l, path);
 
-    bool lent = lend_for_rewrite(l);
+    bool released = release_for_rewrite(l);
 
     /* Not FS_TRUNC: ext4 would write even a new file to the disk when it is closed. */
     int err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE, &file);
     if (!err && (!n || file_size(file) > GIVEN_UP_BYTES)) err = cut_to_given_up(file);
     if (!err) err = n ? file_pwrite(file, bytes, n, 0) : file_datasync(file);
     file_unref(file);
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
     l->open->dir_unsynced = true;
     return err;
 }
@@ -225,9 +225,9 @@ static int rewrite_if_useful(struct log *l) {
     } else if (is_useful) {
         char path[LOG_PATH];
         identity_checksums_path(l, path);
-        bool lent = lend_for_rewrite(l);
+        bool released = release_for_rewrite(l);
         err = fs_write_atomic(log_fs(l), path, all.s, all.len);
-        log_reclaim(l, lent);
+        log_retake_state(l, released);
     }
     strbuf_free(&all);
     if (err || !is_useful) return err;
@@ -254,7 +254,7 @@ static int give_up_file(struct log *l) {
 /* Writes the entries, and after them what has changed. Frees them. */
 static int save_with(struct log *l, struct strbuf *entries) {
     struct checksums *checksums = &l->open->checksums;
-    ASSERT(log_is_locked(l) && !l->is_lent);
+    ASSERT(log_is_locked(l) && log_has_turn(l));
     checksums->touched_by_reader = false;
     if (l->on_disk && !l->deleted) add_changes(entries, l);
     bool is_needed = l->on_disk && !l->deleted && (entries->len || !checksums->size);
@@ -330,7 +330,7 @@ int checksums_save_new_epoch(struct log *l) {
     if (l->open->epochs.saved) return 0;
     if (!may_replace_tag(l)) return checksums_save(l);
 
-    log_keep_lock(l, KEEP_TO_CHANGE_HISTORY);
+    log_exclude_readers(l);
     int err = checksums_save_durably(l);
     if (err) l->open->epochs.saved = false; /* the next append has to try again */
     return err;
@@ -406,7 +406,7 @@ int checksums_allow_gap(struct log *l) {
     checksums->gap_was_written = checksums->gaps_ahead = true;
     if (checksums->size && checksums->saved.gaps_ahead) return 0;
 
-    log_keep_lock(l, KEEP_FOR_GAP);
+    log_exclude_readers(l);
     return checksums_save_durably(l);
 }
 

@@ -41,7 +41,7 @@ struct checksums {
     int64_t swap_from, swap_to; /* it has a successor for the segments with such bases; 0, 0: none */
     bool gaps_ahead;            /* as in struct offsets_record */
     bool gap_was_written;       /* since the last checksums_close_gaps */
-    bool touched_by_reader;     /* while the lock was lent, perhaps during a save */
+    bool touched_by_reader;     /* while the state was released, perhaps during a save */
 };
 
 /* ---- checksums.c: while the log is used ---- */

@@ -18,12 +18,12 @@ static void remove_files(struct cleaning *c, int64_t base) {
     char path[LOG_PATH];
     log_lock(l);
     log_admit_readers(l);
-    bool lent = log_lend(l);
+    bool released = log_release_state(l);
     for (int i = 0; i < 4 && !l->deleted; i++) {
         log_file_path(l, base, suffixes[i], path);
         fs_unlink(log_fs(l), path); /* what stays is deleted at the next start */
     }
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
     log_unlock(l);
 }
 
@@ -37,11 +37,11 @@ static int create(struct cleaning *c, int which, int64_t base, struct file **f) 
     char path[LOG_PATH];
     log_lock(l);
     log_admit_readers(l);
-    bool lent = log_lend(l);
+    bool released = log_release_state(l);
     int err = l->deleted || logdir_is_offline(l->dir) ? OE_AGAIN : logdir_begin_changes(l->dir);
     log_file_path(l, base, suffixes[which], path);
     if (!err) err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE | FS_TRUNC, f);
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
     log_unlock(l);
     return err;
 }

@@ -72,7 +72,7 @@ static int swap(struct cleaning *c, int at, int count, struct segment *s, int64_
     struct log *l = c->log;
     struct log_open *o = l->open;
     ASSERT(count > 0 && at + count < o->count && s->base == o->segments[at].base);
-    log_keep_lock(l, KEEP_TO_SWAP);
+    log_exclude_readers(l);
     int err = journal_forget(l, s->base, o->segments[at + count].base); /* clean.c has flushed them */
     if (!err) err = keep_time(l, s, mtime_ms);
     if (!err) err = rename_all(l, s, ".cleaned", ".swap");

@@ -225,7 +225,7 @@ static int rename_away(struct log *l, const char *suffix, struct logdir **where,
     logdir_hold(l);
     log_give_up(l);
     log_lock(l);
-    log_keep_lock(l, KEEP_TO_RENAME_FOLDER);
+    log_exclude_readers(l);
     ASSERT(!l->deleted);
     l->deleted = true; /* before the rename: a flush that runs without the lock will not find its files */
     struct logdir *d = *where = l->dir;
@@ -430,7 +430,7 @@ int log_move_promote(struct log *f) {
     char from[LOG_PATH], to[LOG_PATH];
     ASSERT(f->future && !f->open && !f->deleted);
     log_lock(f);
-    log_keep_lock(f, KEEP_TO_RENAME_FOLDER);
+    log_exclude_readers(f);
     log_path(f, from);
     memcpy(to, from, sizeof to);
     *strrchr(to, '.') = 0;

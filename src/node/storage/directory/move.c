@@ -280,10 +280,10 @@ int log_move_finish(struct log *l, struct log *f, bool eager, int64_t now_ms) {
     int err = log_flush(f, now_ms);
     if (err) return err;
     log_lock(l);
-    log_keep_lock(l, KEEP_TO_RENAME_FOLDER);
+    log_exclude_readers(l);
     if (eager) err = log_flush(f, now_ms);
     log_lock(f);
-    log_keep_lock(f, KEEP_TO_RENAME_FOLDER);
+    log_exclude_readers(f);
     if (!err) err = ready(l, f, now_ms);
     if (!err) err = pass_notes_on(l, f);
     if (!err) {

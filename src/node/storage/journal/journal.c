@@ -172,15 +172,12 @@ void log_sync_if_quick(struct log *l) {
     if (!log_is_journaled(l)) return;
 
     /* A trim that is due needs the workers. */
+    bool released = log_release_or_exclude(l);
     mutex_lock(&j->lock);
     bool is_idle = !j->writing && !j->sync_job_runs && j->trim != TRIM_DUE;
-    if (is_idle && j->is_quick && j->filling.len <= QUICK_BYTES) {
-        log_keep_lock(l, KEEP_FOR_QUICK_SYNC);
-        this_thread.keeps_loop = true;
-        sync_all(j);
-        this_thread.keeps_loop = false;
-    }
+    if (is_idle && j->is_quick && j->filling.len <= QUICK_BYTES) sync_all(j);
     mutex_unlock(&j->lock);
+    log_retake_state(l, released);
 }
 
 int journal_end_generation(struct journal *j) {

@@ -82,9 +82,9 @@ void key_index_revisit(struct key_index *k, int64_t offset) {
 static void remove_file(struct log *l, int64_t base) {
     char path[LOG_PATH];
     key_index_path(l, base, path);
-    bool lent = log_lend(l);
+    bool released = log_release_state(l);
     fs_unlink(log_fs(l), path); /* one that stays is checked before it is believed */
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
 }
 
 void key_index_drop(struct log *l, int64_t base) {
@@ -164,12 +164,12 @@ static int mark(struct log *l) {
     struct file *f = NULL;
     key_index_path(l, -1, path);
     log_admit_readers(l);
-    bool lent = log_lend(l);
+    bool released = log_release_state(l);
     int err = logdir_begin_changes(l->dir);
     if (!err) err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE, &f);
     file_unref(f);
     if (!err) err = fs_set_mtime(log_fs(l), path, k->asked_ms);
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
     if (!err) k->marked_ms = k->asked_ms;
     return err;
 }
@@ -282,10 +282,10 @@ static int run(struct log *l, struct task *t, struct codec *codec) {
     uint32_t changes = k->changes;
     key_index_path(l, t->base, path);
     log_admit_readers(l);
-    bool lent = log_lend(l);
+    bool released = log_release_state(l);
     int err = logdir_begin_changes(l->dir);
     if (!err) err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE, &t->index);
-    log_reclaim(l, lent);
+    log_retake_state(l, released);
     if (!err) err = segment_open(l, s, false);
     if (!err) t->data = file_ref(s->files->data);
     if (t->thorough) k->suspect = -1;

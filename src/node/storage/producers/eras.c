@@ -16,7 +16,7 @@ static int replace_snapshot(struct log *l) {
     struct producers *producers = &l->open->producers;
     char dir[LOG_PATH];
     log_path(l, dir);
-    log_keep_lock(l, KEEP_TO_CHANGE_HISTORY);
+    log_exclude_readers(l);
 
     int err = logdir_begin_changes(l->dir);
     while (!err && producers->writer) err = producers_snapshot_some(producers, log_fs(l), dir);
@@ -75,7 +75,7 @@ int log_abort_former_transactions(struct log *l, int32_t epoch, int64_t now_ms) 
     /* As a follower appends: neither a small max.message.bytes nor a disk that is nearly full may leave a
      * transaction open, because consumers would never get past it. */
     while (producers_have_former_txn(&l->open->producers)) {
-        log_keep_lock(l, KEEP_TO_CHANGE_HISTORY);
+        log_exclude_readers(l);
 
         /* This leader is the author of these batches, so it draws the tag if they begin its epoch. */
         if (log_find_epoch(l, epoch).offset == l->end) epochs_draw_tag(&l->open->epochs);

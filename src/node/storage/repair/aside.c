@@ -162,7 +162,7 @@ static char *aside_path(const struct log *l, const struct aside_file *f) {
 
 /* Makes an empty file for these offsets. */
 static int begin_file(struct log *l, struct aside_file *f, struct file **file) {
-    log_keep_lock(l, KEEP_TO_CHANGE_HISTORY);
+    log_exclude_readers(l);
     f->records.topic_id = l->topic_id;
     f->records.partition = l->partition;
     for (;; f->records.time_ms++) {

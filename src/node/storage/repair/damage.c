@@ -171,7 +171,7 @@ int segment_replace_removed(struct log *l, struct segment *s) {
     struct file *file = NULL;
     if (l->deleted || !l->on_disk) return OE_NOTFOUND;
     if (log_turns_reader_away(l)) return OE_AGAIN;
-    log_keep_lock(l, KEEP_TO_REPAIR);
+    log_exclude_readers(l);
 
     log_file_path(l, s->base, ".log", path);
     int err = logdir_begin_changes(l->dir);
@@ -196,7 +196,7 @@ int segment_replace_removed(struct log *l, struct segment *s) {
 }
 
 void segment_note_contradiction(struct log *l, struct segment *s) {
-    log_keep_lock(l, KEEP_TO_REPAIR);
+    log_exclude_readers(l);
     LOG_ERROR("storage", "%s: segment %lld has different batches than this node wrote", l->name,
               (long long)s->base);
     offset_sums_free(&s->sums.offsets);
@@ -256,7 +256,7 @@ int segment_end_repair(struct log *l, int64_t base) {
 int damage_save(struct log *l) {
     const struct log_damage *d = l->damage;
     if (!log_is_incomplete(l)) return 0;
-    log_keep_lock(l, KEEP_TO_REPAIR);
+    log_exclude_readers(l);
 
     struct strbuf text;
     strbuf_init(&text, SIZE_MAX / 2);
@@ -308,7 +308,7 @@ bool damage_blocks_recovery(const struct log *l) {
 
 int damage_make_complete(struct log *l) {
     if (!log_is_incomplete(l)) return 0;
-    log_keep_lock(l, KEEP_TO_REPAIR);
+    log_exclude_readers(l);
 
     /* What was rebuilt may lie below the recovery point, where no later recovery looks. */
     int err = logdir_sync(l->dir, logdir_next_sync(l->dir));

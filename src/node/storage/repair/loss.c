@@ -45,7 +45,7 @@ void log_note_in_sync(struct log *l) {
 void log_keep_gap(struct log *l) {
     char path[LOG_PATH];
     if (l->has_gaps) return;
-    log_keep_lock(l, KEEP_FOR_GAP);
+    log_exclude_readers(l);
 
     l->has_gaps = true;
     if (!marker_create(l, MARKER_GAPS, 0)) fs_sync_dir(log_fs(l), log_entry_path(l, "", path));
@@ -62,7 +62,7 @@ void log_forget_gaps(struct log *l) {
 int loss_save(struct log *l) {
     write_marks_note_lack(l);
     if (!l->lacks_files || !l->on_disk) return 0;
-    log_keep_lock(l, KEEP_TO_REPAIR);
+    log_exclude_readers(l);
     return marker_write(l, MARKER_LACKS, l->reached, l->rebuilding);
 }
 
@@ -101,7 +101,7 @@ static int restore_folder(struct log *l) {
 }
 
 int loss_note_removal(struct log *l) {
-    log_keep_lock(l, KEEP_TO_REPAIR);
+    log_exclude_readers(l);
     int err = log_survives_removals(l) ? restore_folder(l) : OE_NOTFOUND;
     if (err) return err;
 
@@ -128,7 +128,7 @@ void loss_load(struct log *l) {
 int log_set_unconfirmed(struct log *l, bool unconfirmed) {
     ASSERT(log_is_locked(l));
     if (l->lacks_files || !l->on_disk) return 0;
-    log_keep_lock(l, KEEP_TO_REPAIR);
+    log_exclude_readers(l);
     return unconfirmed ? marker_write_bytes(l, MARKER_LACKS, "", 0) : marker_remove(l, MARKER_LACKS);
 }
 
@@ -136,7 +136,7 @@ int log_note_caught_up(struct log *l) {
     char path[LOG_PATH];
     ASSERT(log_is_locked(l));
     if (!l->lacks_files) return 0;
-    log_keep_lock(l, KEEP_TO_REPAIR);
+    log_exclude_readers(l);
 
     int err = logdir_begin_changes(l->dir);
     if (!err) err = marker_remove(l, MARKER_LACKS);
@@ -184,7 +184,7 @@ static void free_strangers(struct strangers *found) {
 
 void loss_check_folder(struct log *l) {
     struct strangers found;
-    log_keep_lock(l, KEEP_TO_REPAIR);
+    log_exclude_readers(l);
     if (!find_strangers(l, &found) && found.has_segment && l->replicated)
         loss_note(l, "its folder has segments that this node has not put there");
     free_strangers(&found);
@@ -211,7 +211,7 @@ static int remove_strangers(struct log *l) {
 int log_rebuild(struct log *l, int64_t leader_end, int64_t now_ms) {
     int err = log_open(l, now_ms);
     if (err || !l->lacks_files) return err;
-    log_keep_lock(l, KEEP_TO_REPAIR);
+    log_exclude_readers(l);
 
     /* Only the manifest, which has the old end, protects a log without a folder until the file is there. */
     if (!l->rebuilding) {
@@ -281,7 +281,7 @@ int log_accept_loss(struct log *l, int64_t now_ms) {
     if (err) return err;
     if (log_is_incomplete(l)) l->damage->is_accepted = true;
     if (!l->lacks_files) return 0;
-    log_keep_lock(l, KEEP_TO_REPAIR);
+    log_exclude_readers(l);
 
     if (has_unread_folder(l)) {
         LOG_LIMITED(LOG_ERROR, "storage",

@@ -604,7 +604,7 @@ static int rewrite(struct repair *r, struct segment *s) {
     err = write_copy(r, size, copy, &written);
     file_unref(copy);
     log_lock(l);
-    log_keep_lock(l, KEEP_TO_REPAIR);
+    log_exclude_readers(l);
     l->cleaning = false;
 
     /* Only the copy has failed: a disk that is too full for it can still serve the log. */
@@ -736,7 +736,7 @@ int repair_apply(struct repair *r, int64_t now_ms, const char *source) {
     if (r->lacks_markers) return OE_AGAIN;
 
     log_lock(l);
-    log_keep_lock(l, KEEP_TO_REPAIR);
+    log_exclude_readers(l);
     int err = find_range(r) < 0 || put_lost_aside(r, now_ms) ? OE_AGAIN : write_piece(r, now_ms);
     if (!err) log_check(l);
     log_unlock(l);

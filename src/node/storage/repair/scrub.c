@@ -192,7 +192,7 @@ static void check_producer_snapshot(struct scrub *s, struct log *l, int64_t offs
 
     LOG_WARN("storage", "%s: the producer snapshot at offset %lld is damaged, and is deleted", l->name,
              (long long)offset);
-    log_keep_lock(l, KEEP_TO_REPAIR);
+    log_exclude_readers(l);
     if (!logdir_begin_changes(l->dir) && !producers_delete_snapshot(p, log_fs(l), dir, offset))
         s->status.files_repaired++;
     if (p->snapshot_at == offset) p->snapshot_at = l->start; /* so that it is written again */

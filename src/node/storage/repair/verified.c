@@ -267,7 +267,7 @@ static void end_run(struct log *l, struct verification_run *r) {
     add_span(l, r->span);
 }
 
-/* With the lock, which it releases while it reads. Afterwards it may have the lock only on loan. */
+/* With the lock, which it releases while it reads. Afterwards it may lack the turn. */
 static int verify(struct log *l, int64_t offset, uint32_t bytes) {
     struct verification_run r = {.damage = {0}};
     int err = l->deleted ? OE_OFFLINE : log_open(l, l->last_used);
@@ -278,7 +278,7 @@ static int verify(struct log *l, int64_t offset, uint32_t bytes) {
         log_unlock(l);
         err = read_run(&r);
         log_lock_to_read(l);
-        if (err || r.damage.n || r.contradicted) log_await_lender(l);
+        if (err || r.damage.n || r.contradicted) log_take_turn(l);
     }
     if (!err) end_run(l, &r);
     segment_view_close(&r.view);
@@ -292,8 +292,8 @@ int log_verify_slice(struct log *l, int64_t offset, uint32_t max_bytes) {
 
     log_lock_to_read(l);
     int err = verify(l, offset, bytes);
-    if (err == OE_AGAIN) { /* it needs more than a lent lock allows */
-        log_await_lender(l);
+    if (err == OE_AGAIN) { /* it needs the turn */
+        log_take_turn(l);
         err = verify(l, offset, bytes);
     }
     log_unlock(l);
@@ -367,7 +367,7 @@ int log_verify_from(struct log *l, int64_t offset) {
     while (!err && offset < l->end && log_floor(l, offset)) {
         int64_t next = log_segment_end(l, log_floor(l, offset));
         err = verify(l, offset, UINT32_MAX);
-        log_await_lender(l);
+        log_take_turn(l);
         if (!err) err = log_open(l, l->last_used);
         offset = next;
     }
@@ -379,7 +379,7 @@ int log_verify_suspect(struct log *l) {
     log_lock(l);
     int64_t offset = l->damage ? l->damage->suspect : -1;
     int err = offset < 0 ? 0 : verify(l, offset, SUSPECT_BYTES);
-    log_await_lender(l);
+    log_take_turn(l);
     if (l->damage && offset >= 0) l->damage->suspect = -1;
     damage_settle(l);
     log_unlock(l);

@@ -193,8 +193,8 @@ static void a_written_log_opens_nothing(void **state) {
     assert_int_equal(sim_disk_opened(e->disk), before);
 }
 
-/* The only files that can be closed for a reader are those of its own log, whose lock it has on loan. */
-static void descriptors_run_out_while_the_lock_is_lent(void **state) {
+/* The only files that can be closed for a reader are those of its own log, whose turn a writer has. */
+static void descriptors_run_out_while_a_writer_waits(void **state) {
     struct env *e = *state;
     struct log_slice slice;
     fill(e, 30);
@@ -202,7 +202,7 @@ static void descriptors_run_out_while_the_lock_is_lent(void **state) {
     sim_disk_limit_files(e->disk, sim_disk_open_files(e->disk));
     log_lock(e->l);
     log_admit_readers(e->l);
-    assert_true(log_lend(e->l));
+    assert_true(log_release_state(e->l));
 
     int err = 0;
     for (int64_t offset = 0; offset < 30 && !err; offset++) {
@@ -212,7 +212,7 @@ static void descriptors_run_out_while_the_lock_is_lent(void **state) {
         file_unref(slice.file);
     }
 
-    log_reclaim(e->l, true);
+    log_retake_state(e->l, true);
     log_unlock(e->l);
     this_thread.own = NULL;
     assert_int_equal(err, 0);
@@ -431,7 +431,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(the_least_recently_used_goes, setup, teardown),
         cmocka_unit_test_setup_teardown(what_is_in_use_stays_open, setup, teardown),
         cmocka_unit_test_setup_teardown(a_written_log_opens_nothing, setup, teardown),
-        cmocka_unit_test_setup_teardown(descriptors_run_out_while_the_lock_is_lent, setup, teardown),
+        cmocka_unit_test_setup_teardown(descriptors_run_out_while_a_writer_waits, setup, teardown),
         cmocka_unit_test_setup_teardown(a_roll_takes_the_descriptor_of_the_old_segment, setup, teardown),
         cmocka_unit_test_setup_teardown(descriptors_run_out, setup, teardown),
         cmocka_unit_test_setup_teardown(a_roll_that_is_refused_leaves_no_file, setup, teardown),

@@ -386,7 +386,7 @@ static void a_stop_does_not_wait_for_each_log(void **state) {
     log_unlock(l);
 }
 
-/* ---- a lock that is lent ---- */
+/* ---- readers beside a writer ---- */
 
 static int read_first(struct log *l) {
     struct log_slice slice;
@@ -426,13 +426,42 @@ static void a_roll_admits_only_readers(void **state) {
     assert_int_equal(e->waits, 3); /* the time index, the snapshot, the checksums */
 }
 
+static void sees_no_queued_batch(void *arg, bool sync) {
+    struct env *e = arg;
+    if (!log_try_lock_to_read(e->l)) return; /* this is the reader's own read */
+    assert_int_equal(log_end_offset(e->l), 20);
+    assert_int_equal(read_first(e->l), 0);
+    log_unlock(e->l);
+
+    assert_false(log_try_lock(e->l));
+    e->waits++;
+}
+
+static void a_write_admits_readers_and_is_published_afterwards(void **state) {
+    struct env *e = *state;
+    uint8_t batch[200];
+    for (int i = 0; i < 20; i++) append(e, 1);
+    log_lock(e->l);
+    log_admit_readers(e->l);
+    QUEUE_ONE
+
+    e->waits = 0;
+    sim_disk_in_machine(e->disk, &(struct sim_disk_machine){.takes = sees_no_queued_batch, .clock = clock_of, .arg = e});
+    assert_int_equal(log_write_queue(e->l, now), 0);
+    sim_disk_in_machine(e->disk, &(struct sim_disk_machine){.clock = clock_of});
+
+    assert_int_equal(e->waits, 1);
+    assert_int_equal(log_end_offset(e->l), 21);
+    log_unlock(e->l);
+}
+
 static void needs_a_new_index_meanwhile(void *arg, bool sync) {
     struct env *e = arg;
     if (!log_lock_to_read_within(e->l, 0)) return;
     assert_int_equal(read_first(e->l), OE_AGAIN);
     log_unlock(e->l);
 
-    assert_false(log_lock_to_read_within(e->l, 0));
+    assert_true(e->l->reader_needs_turn);
     e->waits++;
 }
 
@@ -468,15 +497,11 @@ static void a_verification_that_is_turned_away_is_not_skipped(void **state) {
     fill_and_lose_first_index(e);
     log_lock(e->l);
     log_admit_readers(e->l);
-    assert_true(log_lend(e->l));
+    assert_true(log_release_state(e->l));
 
     assert_int_equal(pthread_create(&verifier, NULL, verify_first, e->l), 0);
-    for (bool is_turned_away = false; !is_turned_away; sched_yield()) {
-        mutex_lock(&e->l->lock);
-        is_turned_away = e->l->open->turns_readers_away;
-        mutex_unlock(&e->l->lock);
-    }
-    log_reclaim(e->l, true);
+    while (!e->l->reader_needs_turn) sched_yield();
+    log_retake_state(e->l, true);
     log_unlock(e->l);
 
     pthread_join(verifier, &succeeded);
@@ -500,6 +525,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(a_topic_is_made_again_during_a_checkpoint, setup, teardown),
         cmocka_unit_test_setup_teardown(a_stop_does_not_wait_for_each_log, setup, teardown),
         cmocka_unit_test_setup_teardown(a_roll_admits_only_readers, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_write_admits_readers_and_is_published_afterwards, setup, teardown),
         cmocka_unit_test_setup_teardown(a_reader_that_must_repair_waits_for_the_roll, setup, teardown),
         cmocka_unit_test_setup_teardown(a_verification_that_is_turned_away_is_not_skipped, setup, teardown),
     };

@@ -224,28 +224,28 @@ static int16_t read_locked(struct fetch_read *f, struct fetched *p, uint32_t lim
     return read_verified(f, p, p->item->fetch_offset, limit, bound, min_one);
 }
 
+/* Aborts of remote records may be in a local segment that is being deleted. */
+static bool needs_turn(const struct fetch_read *f, const struct fetched *p) {
+    return f->read_committed && p->item->fetch_offset < log_local_start_offset(p->replica->log);
+}
+
 /* A worker waits for one disk only (waits_for); on any other it hurries, as the loop does. False: it hurries,
  * and the log is busy or closed. */
 static bool lock_log(struct fetch_read *f, const struct fetched *p) {
     struct log *log = p->replica->log;
     if (f->waits_for && f->replica_id < 0) this_thread.hurries = log_dir(log) != f->waits_for;
 
-    /* Aborts of remote records may be in a local segment that is being deleted. */
-    bool locked = true;
-    if (this_thread.hurries)
-        locked = replica_try_lock_to_read(p->replica);
-    else
+    if (!this_thread.hurries) {
         replica_lock_to_read(p->replica);
-    if (locked && f->read_committed && p->item->fetch_offset < log_local_start_offset(log) &&
-        log_is_lent(log)) {
-        if (this_thread.hurries) {
-            log_unlock(log);
-            locked = false;
-        } else {
-            log_await_lender(log);
-        }
+        if (needs_turn(f, p)) log_take_turn(log);
+        return true;
     }
 
+    bool locked = replica_try_lock_to_read(p->replica);
+    if (locked && needs_turn(f, p)) {
+        log_unlock(log);
+        locked = false;
+    }
     if (!locked) f->cold = log_dir(log);
     return locked;
 }
