@@ -8,7 +8,7 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
-from lib import bound, certificates
+from lib import bound, certificates, wire
 from lib.broker import free_port, ottla_binary, reference
 from lib.nodes import BOTH, Node, Nodes
 from processes import processor_time, thread_times
@@ -25,17 +25,19 @@ KAFKA_JVM = ["-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccup
 
 class Cluster(Nodes):
     """Starts the nodes as an operator would: without the tests' checks of memory, and with both of the JVM's compilers.
-    before: the program of the system "before". prefixes: by node id, the words that come before its command."""
+    before: the program of the system "before". prefixes: by node id, the words that come before its command.
+    size: the number of nodes."""
 
-    def __init__(self, system: str, authority: certificates.Authority, settings: Result, before: str | None = None, heap: str = "1g"):
+    def __init__(self, system: str, authority: certificates.Authority, settings: Result, before: str | None = None, heap: str = "1g",
+                 size: int = REPLICAS, has_tls: bool = True):  # fmt: skip
         self.system, self.before, self.heap = system, before, heap
         self.prefixes: dict[int, list[str]] = collections.defaultdict(list)
+        tls = {**authority.settings(authority.sign("/CN=broker")), "listener.security.protocol.map": "CONTROLLER:SSL,PLAINTEXT:SSL"}
         self.settings = {
-            **authority.settings(authority.sign("/CN=broker")),
-            "listener.security.protocol.map": "CONTROLLER:SSL,PLAINTEXT:SSL",
+            **(tls if has_tls else {}),
             "inter.broker.listener.name": "PLAINTEXT",  # only its name
-            "min.insync.replicas": 2,
-            "offsets.topic.replication.factor": REPLICAS,
+            "min.insync.replicas": min(2, size),
+            "offsets.topic.replication.factor": size,
             **settings,
         }
 
@@ -43,7 +45,7 @@ class Cluster(Nodes):
             return certificates.Connection(address, authority.client(), seconds=seconds)
 
         release = "4.3" if before else None  # an earlier ottla may know no later one
-        super().__init__(*[BOTH] * REPLICAS, release=release, connect=connect, parent=authority.folder, **self.settings)
+        super().__init__(*[BOTH] * size, release=release, connect=connect if has_tls else wire.Connection, parent=authority.folder, **self.settings)
 
     def launch(self, node: Node) -> None:
         if self.system == "kafka":
