@@ -18,7 +18,6 @@
 #include "node/cluster/image/image.h"
 #include "node/cluster/image/remote_decisions.h"
 #include "node/server/network/accept/acceptors.h"
-#include "node/server/network/net.h"
 #include "node/server/network/network.h"
 #include "node/server/network/request.h"
 #include "node/server/network/security/access.h"
@@ -215,8 +214,7 @@ static bool change_all(struct check *k, const struct config_set *before, struct 
     return fine;
 }
 
-/* Key and trust stores must be good before they count. They are read from files, so another thread runs the
- * loop. */
+/* Key and trust stores must be good before they count. They are read from files. */
 static int check_stores(struct request *r, const struct config *now, bool own, const struct values *v,
                         struct strbuf *error) {
     struct config_layer all = config_layer(now, SOURCE_DEFAULT_BROKER),
@@ -231,9 +229,7 @@ static int check_stores(struct request *r, const struct config *now, bool own, c
     if (!next) return OE_INVALID;
     struct strbuf why;
     strbuf_init(&why, SENTENCE_MAX);
-    uint32_t left = loop_leave(r->net->loop);
     int err = acceptors_check_stores(r->node->network->acceptors, next, &why);
-    loop_return(r->net->loop, left);
     if (err)
         config_refuse_change(error,
                              "Validation of dynamic config update of SSLFactory failed: "

@@ -1,7 +1,7 @@
 /* The part of AlterConfigs and IncrementalAlterConfigs that a broker handles before it asks the controller:
  * it refuses malformed requests, checks changes of this broker or of all brokers against the configuration in
  * force, and answers BROKER_LOGGER itself. Resources that are not `answered` then go to the controller.
- * ConfigAdminManager, RuntimeLoggerManager. Network loop. */
+ * ConfigAdminManager, RuntimeLoggerManager. */
 #ifndef OTTLA_NODE_SERVER_CONTROL_ALTER_H
 #define OTTLA_NODE_SERVER_CONTROL_ALTER_H
 
@@ -31,7 +31,7 @@ struct alter_resource {
 };
 
 /* replace: the items are the whole configuration (AlterConfigs), all of them ALTER_SET. False: out of memory.
- */
+ * A change of CONFIG_BROKER may read files, so it must be checked in a job. */
 bool alter_check(struct request *r, bool replace, bool validate_only, struct alter_resource *resources,
                  int32_t n);
 

@@ -42,20 +42,28 @@ struct deletion {
     struct kstr topic; /* whose turn it is */
 };
 
-static void tell_low_watermark(const struct awaited *a) {
-    const struct deletion_slot *s = (const struct deletion_slot *)a;
-    log_lock(a->replica->log);
-    if (!s->answer->error_code) s->answer->low_watermark = leading_low_watermark(a->replica);
-    log_unlock(a->replica->log);
+static void read_low_watermarks(struct request *r) { /* a job */
+    const struct deletion *d = r->state;
+    for (const struct awaited *a = d->wait.awaited; a; a = a->next) {
+        const struct deletion_slot *s = (const struct deletion_slot *)a;
+        log_lock(a->replica->log);
+        if (!s->answer->error_code) s->answer->low_watermark = leading_low_watermark(a->replica);
+        log_unlock(a->replica->log);
+    }
+}
+
+static void send_response(struct request *r) {
+    struct deletion *d = r->state;
+    commit_wait_end(&d->wait);
+    request_finish(r, &d->out);
 }
 
 static void finish(struct request *r) {
-    struct deletion *d = r->state;
-    uint32_t left = loop_leave(r->net->loop);
-    for (const struct awaited *a = d->wait.awaited; a; a = a->next) tell_low_watermark(a);
-    loop_return(r->net->loop, left);
-    commit_wait_end(&d->wait);
-    request_finish(r, &d->out);
+    const struct deletion *d = r->state;
+    if (d->wait.awaited)
+        request_run_job(r, NULL, read_low_watermarks, send_response);
+    else
+        send_response(r);
 }
 
 static void on_settled(struct awaited *a, int err) { /* any thread */
@@ -113,31 +121,27 @@ static void answer(struct deletion *d, struct kstr topic, bool may_delete,
         o->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
         return;
     }
-    struct replica *p = lookup_by_name(d->request->node, topic, asked->partition_index, &o->error_code);
+    struct replica *p = lookup_hold(d->request->node, topic, asked->partition_index, &o->error_code);
     if (!p) return;
+
     if (p->topic->internal) {
         o->error_code = KERR_INVALID_TOPIC_EXCEPTION;
-        return;
+    } else {
+        log_lock(p->log);
+        d->topic = topic;
+        int16_t error = delete_below(d, p, asked->offset, o);
+        if (error) o->error_code = error; /* else it may be that of the waiting */
+        log_unlock(p->log);
     }
-    log_lock(p->log);
-    d->topic = topic;
-    int16_t error = delete_below(d, p, asked->offset, o);
-    if (error) o->error_code = error; /* else it may be that of the waiting */
-    log_unlock(p->log);
+    replica_unref(p);
 }
 
-void handle_delete_records(struct request *r, const struct delete_records_request *in) {
-    struct deletion *d = request_alloc(r, sizeof *d);
+static void delete_all(struct request *r) { /* a job */
+    const struct delete_records_request *in = r->in;
+    struct deletion *d = r->state;
     struct delete_records_response *out = &d->out;
-    struct loop *loop = r->net->loop;
-    delete_records_response_init(out);
-    d->request = r;
-    d->image = request_image(r);
-    d->changes = request_changes(r, AUDIT_OFFSETS);
-    r->state = d;
-    commit_wait_init(&d->wait, r, WAIT_DELETE_RECORDS, finish);
+
     out->topics = request_array(r, (size_t)in->topics_n, sizeof *out->topics);
-    uint32_t left = loop_leave(loop);
     for (int32_t t = 0; out->topics && t < in->topics_n; t++) {
         const struct delete_records_request_delete_records_topic *asked = &in->topics[t];
         struct delete_records_response_delete_records_topic_result *o = &out->topics[out->topics_n++];
@@ -148,9 +152,25 @@ void handle_delete_records(struct request *r, const struct delete_records_reques
         for (int32_t i = 0; o->partitions && i < asked->partitions_n; i++)
             answer(d, asked->name, may, &asked->partitions[i], &o->partitions[o->partitions_n++]);
     }
-    loop_return(loop, left);
+}
+
+static void on_deleted(struct request *r) {
+    const struct delete_records_request *in = r->in;
+    struct deletion *d = r->state;
+
     changes_end(d->changes, CHANGES_MADE);
     housekeeping_wake(r->node->partitions->housekeeping);
     commit_wait_limit(&d->wait, in->timeout_ms);
     commit_wait_settle(&d->wait);
+}
+
+void handle_delete_records(struct request *r, const struct delete_records_request *in) {
+    struct deletion *d = r->state = request_alloc(r, sizeof *d);
+    delete_records_response_init(&d->out);
+    d->request = r;
+    d->image = request_image(r);
+    d->changes = request_changes(r, AUDIT_OFFSETS);
+
+    commit_wait_init(&d->wait, r, WAIT_DELETE_RECORDS, finish);
+    request_run_job(r, NULL, delete_all, on_deleted);
 }

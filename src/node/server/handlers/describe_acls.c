@@ -1,5 +1,5 @@
 /* DescribeAcls (AclApis): from this node's metadata, which is what it decides by. Resources are in order of
- * type and name; the reference has no order. Off the loop, as there may be many. */
+ * type and name; the reference has no order. It runs as a job, as there may be many. */
 #include "node/server/handlers/handlers.h"
 
 #include <stdlib.h>

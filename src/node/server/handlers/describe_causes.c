@@ -49,7 +49,7 @@
 #include "node/server/coordination/coord_call.h"
 #include "node/server/coordination/lags.h"
 #include "node/server/network/accept/acceptors.h"
-#include "node/server/network/net.h"
+#include "node/server/network/network.h"
 #include "node/server/network/security/access.h"
 #include "node/server/network/security/principal.h"
 #include "node/server/observe/clients/arrivals.h"
@@ -139,7 +139,7 @@ static void hide_letter_topic(struct request *r, struct describe_causes_response
     if (queue->obstacle > LETTERS_NEED_UPGRADE) queue->obstacle = LETTERS_FAIL;
 }
 
-/* The disk may be slow, so the thread leaves its loop. */
+/* In a job, because the disk may be slow. */
 static bool add_records(struct request *r, const struct describe_causes_request *in,
                         struct describe_causes_response *out) {
     if (in->positions_n <= 0) return true;
@@ -149,7 +149,6 @@ static bool add_records(struct request *r, const struct describe_causes_request 
 
     struct position_reader reader = {r->node, &r->arena, in->keeps_logs_closed, LAG_LOCK_TIMEOUT_MS};
     bool is_broker = access_allowed_quietly(r, ACL_CLUSTER_ACTION, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
-    uint32_t left = loop_leave(r->net->loop);
     for (; out->records_n < n; out->records_n++) {
         struct describe_causes_response_record *record = &out->records[out->records_n];
         describe_causes_response_record_init(record);
@@ -157,29 +156,34 @@ static bool add_records(struct request *r, const struct describe_causes_request 
         if (!is_broker) record->error_code = check_position_rights(r, at);
         if (record->error_code) continue;
 
-        struct replica *p = lookup_by_name(r->node, at->topic, at->partition, &record->error_code);
-        if (p) record->error_code = position_describe(&reader, p, at, record);
-        if (record->queue && !is_broker) hide_letter_topic(r, record->queue);
-    }
-    loop_return(r->net->loop, left);
+        struct replica *p = lookup_hold(r->node, at->topic, at->partition, &record->error_code);
+        if (!p) continue;
 
-    for (int32_t i = 0; i < n; i++) {
-        const struct describe_causes_response_record *record = &out->records[i];
-        if (!record->error_code && record->queue && !record->share) queue_position_load(r, &in->positions[i]);
+        record->error_code = position_describe(&reader, p, at, record);
+        replica_unref(p);
+        if (record->queue && !is_broker) hide_letter_topic(r, record->queue);
     }
     return true;
 }
 
+/* On the loop, which becomes the home of these share partitions. */
+static void load_queues(struct request *r, const struct describe_causes_request *in,
+                        const struct describe_causes_response *out) {
+    for (int32_t i = 0; i < out->records_n; i++) {
+        const struct describe_causes_response_record *record = &out->records[i];
+        if (!record->error_code && record->queue && !record->share) queue_position_load(r, &in->positions[i]);
+    }
+}
+
 /* ---- certificates ---- */
 
-/* The listeners are locked while one of them reads its key store, so the thread leaves its loop. */
+/* In a job, because the listeners are locked while one of them reads its key store. */
 static bool add_certificates(struct request *r, struct describe_causes_response *out) {
     struct listener_certificate *all = request_array(r, LISTENERS_MAX, sizeof *all);
     out->certificates = request_array(r, LISTENERS_MAX, sizeof *out->certificates);
     if (!all || !out->certificates) return false;
-    uint32_t left = loop_leave(r->net->loop);
+
     out->certificates_n = acceptors_certificates(r->node->network->acceptors, all, LISTENERS_MAX);
-    loop_return(r->net->loop, left);
     for (int32_t i = 0; i < out->certificates_n; i++)
         out->certificates[i] = (struct describe_causes_response_certificate){
             .listener = kstr_of(all[i].listener), .end = kstr_of(all[i].end), .days_left = all[i].days_left};
@@ -197,18 +201,16 @@ static void add_if_open(const struct logdir *dir, struct describe_causes_respons
         .path = kstr_of(logdir_path(dir)), .has_open_entries = exposure == FOLDER_HAS_OPEN};
 }
 
-/* It asks the disks, so the thread leaves its loop. */
+/* In a job, because it asks the disks. */
 static bool add_open_directories(struct request *r, struct describe_causes_response *out) {
     const struct node_dirs *dirs = r->node->dirs;
     const struct logdir *metadata = kraft_logdir(r->node->control->kraft);
     out->open_directories = request_array(r, dirs->logdirs_n + 1, sizeof *out->open_directories);
     if (!out->open_directories) return false;
 
-    uint32_t left = loop_leave(r->net->loop);
     add_if_open(metadata, out);
     for (int i = 0; i < dirs->logdirs_n; i++)
         if (dirs->logdirs[i] != metadata) add_if_open(dirs->logdirs[i], out);
-    loop_return(r->net->loop, left);
     return true;
 }
 
@@ -412,14 +414,36 @@ static bool ask_groups(struct request *r, const struct describe_causes_request *
 
 /* ---- the request ---- */
 
-static void finish_with_symptoms(struct request *r) {
-    struct describe_causes_response *out = r->state;
-    if (!symptom_report(r, out) || !ask_groups(r, r->in, out))
+struct description {
+    struct describe_causes_response out;
+    bool fits; /* into the request's memory */
+};
+
+/* A job: these parts wait for disks, or for the locks of logs and listeners. */
+static void add_slow_parts(struct request *r) {
+    const struct describe_causes_request *in = r->in;
+    struct description *d = r->state;
+    struct describe_causes_response *out = &d->out;
+
+    d->fits = add_records(r, in, out);
+    if (d->fits && in->wants_certificates && !out->partial) d->fits = add_certificates(r, out);
+    if (d->fits && in->wants_open_directories && !out->partial) d->fits = add_open_directories(r, out);
+    out->now_ms = clock_wall_ms();
+    if (d->fits && in->wants_symptoms) d->fits = symptom_report(r, out);
+}
+
+static void finish(struct request *r) {
+    struct description *d = r->state;
+    load_queues(r, r->in, &d->out);
+    if (!d->fits || !ask_groups(r, r->in, &d->out))
         request_fail(r, "the response exceeds the memory limit for one request");
 }
 
+static void begin_slow_parts(struct request *r) { request_run_job(r, NULL, add_slow_parts, finish); }
+
 void handle_describe_causes(struct request *r, const struct describe_causes_request *in) {
-    struct describe_causes_response *out = request_alloc(r, sizeof *out);
+    struct description *d = r->state = request_alloc(r, sizeof *d);
+    struct describe_causes_response *out = &d->out;
     describe_causes_response_init(out);
     out->node_id = r->node->id;
     out->release = KSTR(OTTLA_VERSION);
@@ -434,21 +458,20 @@ void handle_describe_causes(struct request *r, const struct describe_causes_requ
         out->arrived = arrivals_have(arrivals, in->visitor->listener, in->visitor->host);
         out->visitor_silent_ms = arrivals_silent_ms(arrivals, in->visitor->listener, in->visitor->host);
     }
-    bool fits = add_events(r, in, out) && add_records(r, in, out);
-    if (fits && in->wants_certificates && !out->partial) fits = add_certificates(r, out);
-    if (fits && in->wants_open_directories && !out->partial) fits = add_open_directories(r, out);
+
+    bool fits = add_events(r, in, out);
     if (in->wants_open_directories && !out->partial) add_duplicate_exporter(r, out);
     if (fits && in->wants_services) fits = add_services(r, out);
     if (fits && in->wants_lost_state) fits = add_lost_state(r, out);
     if (fits && in->signatures_n > 0) fits = add_valid_signatures(r, in, out);
     if (fits && in->wants_layout && !out->partial) fits = layout_describe(r, request_image(r), &out->layout);
     out->now_ms = clock_wall_ms();
+    d->fits = fits;
 
-    if (fits && in->wants_symptoms) {
-        r->state = out;
-        waiting_clients_note(r, finish_with_symptoms);
-        return;
-    }
-    if (!fits || !ask_groups(r, in, out))
-        request_fail(r, "the response exceeds the memory limit for one request");
+    if (fits && in->wants_symptoms)
+        waiting_clients_note(r, begin_slow_parts);
+    else if (fits && (in->positions_n > 0 || in->wants_certificates || in->wants_open_directories))
+        begin_slow_parts(r);
+    else
+        finish(r);
 }

@@ -11,7 +11,6 @@
 
 #include "api/describe_configs.h"
 #include "base/err.h"
-#include "base/io/relay.h"
 #include "base/log.h"
 #include "kafka/config/describe.h"
 #include "kafka/config/text.h"
@@ -19,7 +18,7 @@
 #include "node/server/network/security/access.h"
 #include "node/server/node.h"
 
-enum { MANY_RESOURCES = 50 }; /* describing them would hold up the loop */
+enum { MANY_RESOURCES = 50, LARGE_REQUEST = 64 << 10 }; /* describing them would hold up the loop */
 enum { ROWS_LIMIT = 64 << 20 /* bytes for the rows of a resource */ };
 
 /* One resource that is described. */
@@ -201,8 +200,6 @@ static void begin_resource(struct query *q, int32_t i,
 
 static int write_answer(const struct request *r, struct writer *w) {
     const struct describe_configs_response *out = r->out;
-    if (out->results_n >= MANY_RESOURCES) relay_hand_over();
-
     bool flexible = r->version >= r->handler->flexible;
     struct arena arena, lasting;
     struct query q = {.request = r, .in = r->state, .arena = &arena, .lasting = &lasting};
@@ -243,6 +240,9 @@ static int16_t may_describe(struct request *r,
 }
 
 void handle_describe_configs(struct request *r, const struct describe_configs_request *in) {
+    r->encodes_long = in->resources_n >= MANY_RESOURCES || r->arena.used >= LARGE_REQUEST;
+    if (r->encodes_long && request_move_to_job(r)) return;
+
     struct describe_configs_response *out = request_alloc(r, sizeof *out);
     bool known = all_known(in);
     struct image *image = request_image(r);

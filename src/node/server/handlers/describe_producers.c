@@ -7,7 +7,6 @@
 
 #include "api/describe_producers.h"
 #include "base/io/clock.h"
-#include "base/io/relay.h"
 #include "base/vec.h"
 #include "node/cluster/image/image.h"
 #include "node/replica/replica.h"
@@ -61,11 +60,12 @@ static void describe(struct request *r, struct kstr topic, int32_t partition, in
         o->error_message = kstr_of(kerr_message(error));
         return;
     }
-    struct replica *p = lookup_by_name(r->node, topic, partition, &o->error_code);
+    struct replica *p = lookup_hold(r->node, topic, partition, &o->error_code);
     if (!p) return;
     log_lock(p->log);
     o->error_code = p->deleted ? replica_refusal(p) : fill(r, p, o);
     log_unlock(p->log);
+    replica_unref(p);
 }
 
 /* ---- listsOpenTransactions, a field of ottla's own ---- */
@@ -119,7 +119,6 @@ static void list_open(struct request *r, struct describe_producers_response *out
     size_t n;
     VEC(struct listed) listed = {0};
     int64_t deadline_ms = clock_mono_ms() + LOCKS_WAIT_MS;
-    relay_hand_over(); /* the handler runs off the loop, and this looks at every replica */
     struct replica **all = replicas_all(r->node->partitions->replicas, &n);
     for (size_t i = 0; i < n; i++) {
         struct listed one = {all[i]};

@@ -7,11 +7,10 @@
 #include <string.h>
 
 #include "api/describe_topic_partitions.h"
-#include "base/io/loop_turns.h"
 #include "kafka/config/config.h"
 #include "node/cluster/image/image.h"
-#include "node/server/network/net.h"
 #include "node/server/network/security/access.h"
+#include "node/server/node.h"
 
 enum { MANY_TOPICS = 1000 }; /* sorting them would hold up the loop */
 
@@ -158,17 +157,16 @@ static void reject_topic(struct page *p, struct kstr name, int16_t error) {
 
 void handle_describe_topic_partitions(struct request *r, const struct describe_topic_partitions_request *in) {
     struct page p = {.request = r, .image = request_image(r), .in = in, .all = in->topics_n == 0};
+    size_t topics = p.all ? image_topics_n(p.image) : (size_t)in->topics_n;
+    if (topics >= MANY_TOPICS && request_move_to_job(r)) return;
+
     int32_t limit = (int32_t)config_int(r->node->config, CFG_MAX_REQUEST_PARTITION_SIZE_LIMIT);
     p.left = in->response_partition_limit < limit ? in->response_partition_limit : limit;
     if (p.left < 1) p.left = 1;
     p.out = request_alloc(r, sizeof *p.out);
     describe_topic_partitions_response_init(p.out);
 
-    size_t topics = p.all ? image_topics_n(p.image) : (size_t)in->topics_n;
-    uint32_t left = loop_hand_over_if(r->net->loop, topics >= MANY_TOPICS);
     int16_t error = list_names(&p);
-    loop_return(r->net->loop, left);
-
     int32_t most = error ? in->topics_n : p.n + p.denied_n;
     p.out->topics = request_array(r, (size_t)most, sizeof *p.out->topics);
     if (!p.out->topics) {

@@ -14,7 +14,6 @@
 #include "api/digest_logs.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/loop_turns.h"
 #include "base/io/worker.h"
 #include "kafka/config/config.h"
 #include "node/cluster/image/image.h"
@@ -22,7 +21,6 @@
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/network/error_map.h"
-#include "node/server/network/net.h"
 #include "node/server/network/security/access.h"
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
@@ -154,11 +152,9 @@ static bool make_room(struct digest_logs *x, size_t count) {
     return !x->no_memory;
 }
 
-/* topic may be NULL. Names point into the request's image. */
-static void add_replica(struct digest_logs *x, const struct topic *topic, const struct uuid *id,
-                        int32_t index) {
-    enum replica_missing why;
-    struct replica *p = replicas_find_by_id(x->request->node->partitions->replicas, id, index, &why);
+/* p and topic may be NULL. Names point into the request's image. */
+static void add_replica(struct digest_logs *x, struct replica *p, const struct topic *topic,
+                        const struct uuid *id, int32_t index) {
     x->replicas[x->out.replicas_n] = p ? replica_ref(p) : NULL;
 
     struct digest_logs_response_replica *out = &x->out.replicas[x->out.replicas_n++];
@@ -174,12 +170,17 @@ static void add_asked(struct digest_logs *x, const struct image *image) {
 
     for (int32_t i = 0; i < x->in->partitions_n; i++) {
         const struct digest_logs_request_partition *asked = &x->in->partitions[i];
-        add_replica(x, image_topic_by_id(image, &asked->topic_id), &asked->topic_id, asked->partition_index);
+        enum replica_missing why;
+        struct replica *p = replicas_find_by_id(x->request->node->partitions->replicas, &asked->topic_id,
+                                                asked->partition_index, &why);
+        add_replica(x, p, image_topic_by_id(image, &asked->topic_id), &asked->topic_id,
+                    asked->partition_index);
     }
 }
 
-static void add_all(struct digest_logs *x, const struct image *image) {
-    uint32_t left = loop_hand_over_if(x->request->net->loop, true);
+static void add_all(struct request *r) { /* a job */
+    struct digest_logs *x = r->state;
+    const struct image *image = request_image(r);
     size_t count;
     struct replica **all = replicas_all(x->request->node->partitions->replicas, &count);
     bool has_room = make_room(x, count);
@@ -188,11 +189,10 @@ static void add_all(struct digest_logs *x, const struct image *image) {
         const struct topic *topic = image_topic_by_id(image, &all[i]->topic->id);
         const struct partition *partition = topic ? topic_partition(topic, all[i]->index) : NULL;
         if (has_room && partition && partition->replicas_n > 1)
-            add_replica(x, topic, &topic->id, all[i]->index);
+            add_replica(x, all[i], topic, &topic->id, all[i]->index);
         replica_unref(all[i]);
     }
     free(all);
-    loop_return(x->request->net->loop, left);
 }
 
 void handle_digest_logs(struct request *r, const struct digest_logs_request *in) {
@@ -205,12 +205,16 @@ void handle_digest_logs(struct request *r, const struct digest_logs_request *in)
     config_unref(config);
 
     bool is_broker = access_allowed_quietly(r, ACL_CLUSTER_ACTION, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
-    if (!is_broker && !access_cluster(r, ACL_ALTER))
+    bool is_allowed = is_broker || access_cluster(r, ACL_ALTER);
+    if (is_allowed && in->partitions_n < 0) {
+        request_run_job(r, NULL, add_all, go_on);
+        return;
+    }
+
+    if (!is_allowed)
         x->out.error_code = KERR_CLUSTER_AUTHORIZATION_FAILED;
     else if (in->partitions_n > PARTITIONS_MOST)
         x->out.error_code = KERR_INVALID_REQUEST;
-    else if (in->partitions_n < 0)
-        add_all(x, request_image(r));
     else
         add_asked(x, request_image(r));
     go_on(r);

@@ -1,6 +1,6 @@
 /* FeedMirror, a request of ottla's own: a restore hands batches to the leader of a topic that it is filling.
- * They keep their offsets, epochs, tags and bytes (replica/mirror.h), and are written straight from the
- * connection's buffer.
+ * They keep their offsets, epochs, tags and bytes (replica/mirror.h). A job writes them, and the
+ * connection's next request begins when that is done.
  *
  * Requests may be pipelined. Each names the offset where the one before it ended, so none can overtake one
  * that has failed, and a repeated one writes nothing. A partition is answered when its records are committed
@@ -21,6 +21,7 @@
 #include "node/server/network/net.h"
 #include "node/server/network/security/access.h"
 #include "node/server/partitions/commit_wait.h"
+#include "node/server/partitions/disk_jobs.h"
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/lookup.h"
 #include "node/server/partitions/partitions.h"
@@ -37,12 +38,17 @@ struct feed_wait {
 };
 
 struct feed_slot {
+    struct replica *replica;                 /* a reference, until the job is done; NULL: it has an error */
+    struct feed_mirror_request_partition in; /* a copy, because the job outlasts the connection's buffer */
     struct feed_wait records, start;
     struct feed_mirror_response_partition *answer;
 };
 
 struct feeding {
+    struct disk_job job; /* first */
     struct request *request;
+    struct feed_slot *slots; /* one for each of out.partitions */
+    int32_t timeout_ms;
     struct feed_mirror_response out;
     struct commit_wait wait;
     bool start_moved; /* the log start of some partition has moved */
@@ -119,8 +125,9 @@ static bool hold_for_uploads(struct replica *p, bool has_records) {
 }
 
 /* With the log's lock held. */
-static int16_t append(struct feeding *feeding, struct replica *p,
-                      const struct feed_mirror_request_partition *in, struct feed_slot *slot) {
+static int16_t append(struct feeding *feeding, struct feed_slot *slot) {
+    const struct feed_mirror_request_partition *in = &slot->in;
+    struct replica *p = slot->replica;
     if (!replica_leads(p)) return replica_refusal(p);
     if (p->mirror != MIRROR_RESTORING)
         return refuse(slot, KERR_POLICY_VIOLATION, "the topic is not being restored");
@@ -152,27 +159,72 @@ static int16_t append(struct feeding *feeding, struct replica *p,
     return KERR_NONE;
 }
 
-/* Off the loop. */
-static void feed_partition(struct feeding *feeding, const struct feed_mirror_request *request,
-                           const struct feed_mirror_request_partition *in, struct feed_slot *slot) {
-    struct node *node = feeding->request->node;
-    struct replica *p =
-        lookup_by_id(node, &request->topic_id, in->partition_index, &slot->answer->error_code);
-    if (!p) return;
+static void feed_all(struct disk_job *j) {
+    struct feeding *feeding = (struct feeding *)j;
+
+    for (int32_t i = 0; i < feeding->out.partitions_n; i++) {
+        struct feed_slot *slot = &feeding->slots[i];
+        if (!slot->replica) continue;
+
+        struct log *log = slot->replica->log;
+        log_lock(log);
+        int16_t code = append(feeding, slot);
+        if (code) slot->answer->error_code = code; /* otherwise a wait may have set it */
+        int64_t flush_due = log_flush_due(log);
+        log_unlock(log);
+
+        if (flush_due != INT64_MAX)
+            housekeeping_due(feeding->request->node->partitions->housekeeping, flush_due);
+    }
+}
+
+static void on_fed(struct disk_job *j) {
+    struct feeding *feeding = (struct feeding *)j;
+    for (int32_t i = 0; i < feeding->out.partitions_n; i++)
+        if (feeding->slots[i].replica) replica_unref(feeding->slots[i].replica);
+
+    /* As after DeleteRecords: nobody will send the start again, so it goes into the checkpoint now. */
+    if (feeding->start_moved) housekeeping_wake(feeding->request->node->partitions->housekeeping);
+    commit_wait_limit(&feeding->wait, feeding->timeout_ms);
+    request_admit_others(feeding->request);
+    commit_wait_settle(&feeding->wait);
+}
+
+/* False: no memory. */
+static bool copy_bytes(struct request *r, const uint8_t **bytes, int32_t len) {
+    if (len <= 0) return true;
+    *bytes = arena_memdup(&r->arena, *bytes, (size_t)len);
+    return *bytes;
+}
+
+static int16_t prepare_slot(struct request *r, const struct feed_mirror_request *request,
+                            const struct feed_mirror_request_partition *in, struct feed_slot *slot) {
+    int16_t error;
+    struct replica *p = lookup_by_id(r->node, &request->topic_id, in->partition_index, &error);
+    if (!p) return error;
 
     /* The rights were checked for the name. */
-    if (!kstr_equal(request->topic, (struct kstr){p->topic->name, p->topic->name_len})) {
-        slot->answer->error_code = KERR_INCONSISTENT_TOPIC_ID;
-        return;
+    if (!kstr_equal(request->topic, (struct kstr){p->topic->name, p->topic->name_len}))
+        return KERR_INCONSISTENT_TOPIC_ID;
+
+    slot->in = *in;
+    if (!copy_bytes(r, &slot->in.records.p, in->records.len) ||
+        !copy_bytes(r, &slot->in.history.p, in->history.len))
+        return KERR_UNKNOWN_SERVER_ERROR;
+    slot->replica = replica_ref(p);
+    return KERR_NONE;
+}
+
+/* The directory of all replicas that are fed; NULL: they have several, or there is none. */
+static const void *common_dir(const struct feeding *feeding) {
+    const struct logdir *dir = NULL;
+    for (int32_t i = 0; i < feeding->out.partitions_n; i++) {
+        const struct replica *p = feeding->slots[i].replica;
+        if (!p) continue;
+        if (dir && log_dir(p->log) != dir) return NULL;
+        dir = log_dir(p->log);
     }
-
-    log_lock(p->log);
-    int16_t code = append(feeding, p, in, slot);
-    if (code) slot->answer->error_code = code; /* otherwise a wait may have set it */
-    int64_t flush_due = log_flush_due(p->log);
-    log_unlock(p->log);
-
-    if (flush_due != INT64_MAX) housekeeping_due(node->partitions->housekeeping, flush_due);
+    return dir;
 }
 
 /* Whoever may create the topic and write to it could fill it with any records anyway. */
@@ -192,26 +244,24 @@ void handle_feed_mirror(struct request *r, const struct feed_mirror_request *in)
         request_fail(r, "the request exceeds the memory limit");
         return;
     }
+    feeding->job = (struct disk_job){.work = feed_all, .done = on_fed};
     feeding->request = r;
+    feeding->slots = slots;
+    feeding->timeout_ms = in->timeout_ms;
     feeding->out.partitions_n = in->partitions_n;
     r->state = feeding;
     commit_wait_init(&feeding->wait, r, WAIT_PRODUCE, finish);
 
     bool allowed = may_feed(r, in->topic);
-    uint32_t left = loop_leave(r->net->loop);
     for (size_t i = 0; i < n; i++) {
         struct feed_mirror_response_partition *answer = slots[i].answer = &feeding->out.partitions[i];
         feed_mirror_response_partition_init(answer);
         answer->partition_index = in->partitions[i].partition_index;
-        if (allowed)
-            feed_partition(feeding, in, &in->partitions[i], &slots[i]);
-        else
-            answer->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
+        answer->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
+        if (allowed) answer->error_code = prepare_slot(r, in, &in->partitions[i], &slots[i]);
     }
-    loop_return(r->net->loop, left);
 
-    /* As after DeleteRecords: nobody will send the start again, so it goes into the checkpoint now. */
-    if (feeding->start_moved) housekeeping_wake(r->node->partitions->housekeeping);
-    commit_wait_limit(&feeding->wait, in->timeout_ms);
-    commit_wait_settle(&feeding->wait);
+    /* The connection does not pause, so that the answers of earlier requests can leave meanwhile. */
+    request_run_alone(r);
+    disk_job_submit(r->node, r->net->loop, &feeding->job, common_dir(feeding) ?: r->handler);
 }

@@ -5,6 +5,7 @@
 
 #include "api/incremental_alter_configs.h"
 #include "base/hashmap.h"
+#include "node/cluster/image/image.h"
 #include "node/server/control/alter.h"
 #include "node/server/control/ask_controller.h"
 
@@ -13,6 +14,7 @@
 struct state {
     struct alter_resource *resources; /* as they were asked for */
     int32_t n;
+    bool fits;                                     /* into the request's memory */
     struct incremental_alter_configs_request rest; /* what the controller is asked */
     struct incremental_alter_configs_response from_controller, out;
 };
@@ -91,17 +93,37 @@ static bool prepare(struct request *r, const struct incremental_alter_configs_re
     return true;
 }
 
-void handle_incremental_alter_configs(struct request *r, const struct incremental_alter_configs_request *in) {
-    struct state *s = request_alloc(r, sizeof *s);
-    bool replace = r->handler->key == API_ALTER_CONFIGS,
-         on_controller = r->handler->listener == API_CONTROLLER;
-    void (*end)(struct request *) = on_controller ? finish_own : finish;
-    r->state = s;
+static void check(struct request *r) {
+    struct state *s = r->state;
+    s->fits = prepare(r, r->in, r->handler->key == API_ALTER_CONFIGS, s);
+}
 
-    if (!prepare(r, in, replace, s))
+static void on_checked(struct request *r) {
+    struct state *s = r->state;
+    void (*end)(struct request *) = r->handler->listener == API_CONTROLLER ? finish_own : finish;
+
+    if (!s->fits)
         request_fail(r, "the response exceeds the memory limit for one request");
     else if (s->rest.resources_n)
         ask_controller_for(r, &s->rest, &s->from_controller, end);
     else
         end(r);
+}
+
+/* A broker tries the key stores of the configuration that it would have. */
+static bool may_read_files(const struct request *r, const struct incremental_alter_configs_request *in) {
+    for (int32_t i = 0; r->handler->listener == API_BROKER && i < in->resources_n; i++)
+        if (in->resources[i].resource_type == CONFIG_BROKER) return true;
+    return false;
+}
+
+void handle_incremental_alter_configs(struct request *r, const struct incremental_alter_configs_request *in) {
+    r->state = request_alloc(r, sizeof(struct state));
+    if (may_read_files(r, in)) {
+        request_run_job(r, NULL, check, on_checked);
+        return;
+    }
+
+    check(r);
+    on_checked(r);
 }

@@ -5,9 +5,7 @@
 #include <string.h>
 
 #include "api/list_config_resources.h"
-#include "base/io/loop_turns.h"
 #include "node/cluster/image/image.h"
-#include "node/server/network/net.h"
 #include "node/server/network/security/access.h"
 
 enum { MANY_TOPICS = 1000 }; /* sorting them would hold up the loop */
@@ -54,17 +52,17 @@ static void add_brokers(struct list *l, const struct image *image, int8_t type) 
 }
 
 static void add_topics(struct list *l, const struct image *image) {
-    uint32_t left = loop_hand_over_if(l->request->net->loop, image_topics_n(image) >= MANY_TOPICS);
     size_t n = 0;
     const struct topic **topics = image_topics_sorted(image, &l->request->arena, &n);
     for (size_t i = 0; topics && i < n; i++)
         add(l, (struct kstr){topics[i]->name, topics[i]->name_len}, CONFIG_TOPIC);
-    loop_return(l->request->net->loop, left);
 }
 
 void handle_list_config_resources(struct request *r, const struct list_config_resources_request *in) {
-    struct list_config_resources_response *out = request_alloc(r, sizeof *out);
     const struct image *image = request_image(r);
+    if (image_topics_n(image) >= MANY_TOPICS && request_move_to_job(r)) return;
+
+    struct list_config_resources_response *out = request_alloc(r, sizeof *out);
     unsigned asked = asked_types(r, in);
     list_config_resources_response_init(out);
     bool may = access_cluster(r, ACL_DESCRIBE_CONFIGS);

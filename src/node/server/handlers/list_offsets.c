@@ -4,12 +4,12 @@
  * R-236: while a leader's high watermark is below the start of its epoch, it may be behind what its
  * predecessor has given clients. Until then it does not say where the log ends.
  *
- * The logs are searched off the loop. A search that needs remote storage does not block there: the request
- * waits as a fetch does, until the remote reader has loaded what it needs or its time is over (KIP-1075). */
+ * The loop answers for the start and the end of a log that is open and not busy. A job does the rest. A
+ * search that needs remote storage does not block there: the request waits as a fetch does, until the remote
+ * reader has loaded what it needs or its time is over (KIP-1075). */
 #include "node/server/handlers/handlers.h"
 
 #include "api/list_offsets.h"
-#include "base/io/relay.h"
 #include "node/replica/leader.h"
 #include "node/replica/read_lock.h"
 #include "node/replica/remote/reader.h"
@@ -47,7 +47,7 @@ enum {
 struct question {
     const struct list_offsets_request_list_offsets_partition *asked;
     struct list_offsets_response_list_offsets_partition_response *answer;
-    struct replica *replica; /* NULL: it has its answer */
+    struct replica *replica; /* a reference; NULL: it has its answer */
     struct remote_search search;
 };
 
@@ -56,7 +56,9 @@ struct listing {
     struct list_offsets_response out;
     struct question *questions;
     int32_t questions_n;
-    struct fetch_wait *wait; /* has references to the replicas */
+    bool is_listed;          /* the questions have fitted into the request's memory */
+    struct fetch_wait *wait; /* NULL: it has not waited for remote storage */
+    bool expired;            /* the time for that is over */
 };
 
 static bool known_timestamp(int64_t timestamp, int16_t version) {
@@ -136,66 +138,103 @@ static int16_t find(struct request *r, const struct list_offsets_request *in, st
     return found ? KERR_NONE : unsure;
 }
 
+/* False: it is for the loop, which would have to wait. */
+static bool lock_log(const struct question *q, bool on_loop) {
+    bool is_search = q->asked->timestamp != LATEST && q->asked->timestamp != EARLIEST;
+    if (on_loop) return !is_search && replica_try_lock_to_read(q->replica);
+
+    /* A search by time goes through all segments, also those that retention is renaming. */
+    if (is_search)
+        log_lock(q->replica->log);
+    else
+        replica_lock_to_read(q->replica);
+    return true;
+}
+
+/* With the log's lock held, which it releases. */
 static void answer(struct request *r, const struct list_offsets_request *in, struct question *q) {
     struct list_offsets_response_list_offsets_partition_response *o = q->answer;
     struct replica *p = q->replica;
     struct log_position at = {-1, -1, -1};
 
-    /* A search by time goes through all segments, also those that retention is renaming. */
-    if (q->asked->timestamp == LATEST || q->asked->timestamp == EARLIEST)
-        replica_lock_to_read(p);
-    else
-        log_lock(p->log);
     o->error_code = replica_check_leader(p, q->asked->current_leader_epoch);
     if (o->error_code == KERR_NOT_LEADER_OR_FOLLOWER && in->replica_id == DEBUGGING && !p->deleted)
         o->error_code = KERR_NONE;
     if (!o->error_code) o->error_code = find(r, in, q, &at);
     log_unlock(p->log);
 
-    if (o->error_code != KERR_REQUEST_TIMED_OUT) q->replica = NULL;
+    if (o->error_code == KERR_REQUEST_TIMED_OUT) return;
+
+    replica_unref(p);
+    q->replica = NULL;
     if (o->error_code) return;
     o->offset = at.offset;
     o->timestamp = at.timestamp;
     if (r->version >= FIRST_VERSION_WITH_EPOCH) o->leader_epoch = at.leader_epoch;
 }
 
-/* Answers what it can, and keeps the other questions. */
-static void answer_all(struct request *r) {
+/* Answers what it can, and keeps the other questions. The loop gives up at the first that needs a job. */
+static void answer_questions(struct request *r, bool on_loop) {
     struct listing *x = r->state;
     int32_t open = 0;
 
-    uint32_t left = loop_leave(r->net->loop);
-    if (x->questions_n >= MANY_PARTITIONS) relay_hand_over();
     for (int32_t i = 0; i < x->questions_n; i++) {
-        answer(r, x->in, &x->questions[i]);
-        if (x->questions[i].replica) x->questions[open++] = x->questions[i];
+        struct question *q = &x->questions[i];
+        if (!(on_loop && open) && lock_log(q, on_loop)) answer(r, x->in, q);
+        if (q->replica) x->questions[open++] = *q;
     }
-    loop_return(r->net->loop, left);
     x->questions_n = open;
+}
+
+static void answer_in_job(struct request *r) { answer_questions(r, false); }
+
+/* The directory of all open questions; NULL: they have several. */
+static const void *common_dir(const struct listing *x) {
+    const struct logdir *dir = log_dir(x->questions[0].replica->log);
+    for (int32_t i = 1; i < x->questions_n; i++)
+        if (log_dir(x->questions[i].replica->log) != dir) return NULL;
+    return dir;
+}
+
+static void drop_questions(struct request *r) {
+    struct listing *x = r->state;
+    r->cancel = NULL;
+    if (x->wait) fetch_wait_end(x->wait);
+    for (int32_t i = 0; i < x->questions_n; i++) replica_unref(x->questions[i].replica);
+}
+
+static void finish(struct request *r) {
+    struct listing *x = r->state;
+    drop_questions(r);
+    request_finish_or_fail(r, x->is_listed ? &x->out : NULL, "the request exceeds the memory limit");
 }
 
 /* ---- waiting for remote storage ---- */
 
+static void on_searched_again(struct request *r) {
+    struct listing *x = r->state;
+    fetch_wait_resume(x->wait);
+    if (!x->questions_n || x->expired) finish(r);
+}
+
 static void on_signal(struct request *r, bool expired) {
     struct listing *x = r->state;
-    answer_all(r);
-    if (x->questions_n && !expired) return;
-
-    r->cancel = NULL;
-    fetch_wait_end(x->wait);
-    request_finish(r, &x->out);
+    x->expired = expired;
+    fetch_wait_suspend(x->wait);
+    request_run_job(r, common_dir(x), answer_in_job, on_searched_again);
 }
 
 static void on_cancel(struct request *r) { /* the client has gone */
-    fetch_wait_end(((struct listing *)r->state)->wait);
+    drop_questions(r);
     request_finish_silent(r);
 }
 
-static void wait_for_store(struct request *r) {
+/* The questions that a job has left open need remote storage. */
+static void finish_or_wait(struct request *r) {
     struct listing *x = r->state;
     struct replica **replicas = request_array(r, (size_t)x->questions_n, sizeof(struct replica *));
-    if (!replicas) {
-        request_finish(r, &x->out);
+    if (!x->questions_n || !replicas) {
+        finish(r);
         return;
     }
 
@@ -238,7 +277,7 @@ static void add_question(struct request *r, const struct asked_partition *asked,
     else if (!known_timestamp(q.asked->timestamp, r->version))
         o->error_code = KERR_UNSUPPORTED_VERSION;
     else
-        q.replica = lookup_by_name(r->node, asked->topic, asked->partition, &o->error_code);
+        q.replica = lookup_hold(r->node, asked->topic, asked->partition, &o->error_code);
     if (q.replica) x->questions[x->questions_n++] = q;
 }
 
@@ -269,6 +308,12 @@ static bool list_questions(struct request *r) {
     return true;
 }
 
+static void list_and_answer(struct request *r) { /* a job */
+    struct listing *x = r->state;
+    x->is_listed = list_questions(r);
+    answer_in_job(r);
+}
+
 void handle_list_offsets(struct request *r, const struct list_offsets_request *in) {
     struct listing *x = r->state = request_alloc(r, sizeof *x);
     x->in = in;
@@ -276,19 +321,15 @@ void handle_list_offsets(struct request *r, const struct list_offsets_request *i
 
     int64_t asked = 0;
     for (int32_t t = 0; t < in->topics_n; t++) asked += in->topics[t].partitions_n;
-
-    uint32_t left = loop_leave(r->net->loop);
-    if (asked >= MANY_PARTITIONS) relay_hand_over();
-    bool listed = list_questions(r);
-    loop_return(r->net->loop, left);
-    if (!listed) {
-        request_fail(r, "the request exceeds the memory limit");
+    if (asked >= MANY_PARTITIONS) {
+        request_run_job(r, NULL, list_and_answer, finish_or_wait);
         return;
     }
 
-    answer_all(r);
+    x->is_listed = list_questions(r);
+    answer_questions(r, true);
     if (x->questions_n)
-        wait_for_store(r);
+        request_run_job(r, common_dir(x), answer_in_job, finish_or_wait);
     else
-        request_finish(r, &x->out);
+        finish(r);
 }

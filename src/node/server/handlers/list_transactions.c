@@ -8,12 +8,12 @@
 #include "base/re2.h"
 #include "node/coordinator/txn/shard.h"
 #include "node/server/coordination/coord_call.h"
-#include "node/server/network/net.h"
 #include "node/server/network/security/access.h"
 
 struct list {
     struct txn_list asked;
     struct re2_pattern *pattern; /* NULL: none */
+    const char *error;           /* why the pattern is refused */
 };
 
 /* Smaller than a subscription, because the coordinator's own thread matches it. */
@@ -44,24 +44,8 @@ static void finish(struct request *r) {
     if (out) request_finish(r, out);
 }
 
-void handle_list_transactions(struct request *r, const struct list_transactions_request *in) {
-    struct list *l = request_alloc(r, sizeof *l);
-    struct kstr pattern = in->transactional_id_pattern;
-    l->asked.request = in;
-    if (pattern.len > 0) {
-        const char *error;
-        uint32_t left = loop_leave(r->net->loop); /* a large pattern takes long */
-        l->pattern = re2j_compile(pattern, &for_ids, &error);
-        loop_return(r->net->loop, left);
-        if (!l->pattern) { /* the response has no field for the reason */
-            LOG_LIMITED(LOG_INFO, "txn", "ListTransactions from %s: the pattern is refused: %s",
-                        request_host(r), error);
-            request_reject(r, KERR_INVALID_REGULAR_EXPRESSION, NULL);
-            return;
-        }
-        l->asked.matches = matches;
-        l->asked.arg = l;
-    }
+static void ask_coordinators(struct request *r) {
+    struct list *l = r->state;
     struct coord_call *call = coord_call_begin(r, COORDINATOR_TXN, 1);
     if (!call) {
         re2_free(l->pattern);
@@ -72,4 +56,33 @@ void handle_list_transactions(struct request *r, const struct list_transactions_
     call->ops[0].api = TXN_API_LIST;
     call->ops[0].request = &l->asked;
     coord_call_send(call, finish);
+}
+
+static void compile_pattern(struct request *r) { /* a job, because a large pattern takes long */
+    struct list *l = r->state;
+    const struct list_transactions_request *in = r->in;
+    l->pattern = re2j_compile(in->transactional_id_pattern, &for_ids, &l->error);
+}
+
+static void on_compiled(struct request *r) {
+    struct list *l = r->state;
+    if (!l->pattern) { /* the response has no field for the reason */
+        LOG_LIMITED(LOG_INFO, "txn", "ListTransactions from %s: the pattern is refused: %s", request_host(r),
+                    l->error);
+        request_reject(r, KERR_INVALID_REGULAR_EXPRESSION, NULL);
+        return;
+    }
+
+    l->asked.matches = matches;
+    l->asked.arg = l;
+    ask_coordinators(r);
+}
+
+void handle_list_transactions(struct request *r, const struct list_transactions_request *in) {
+    struct list *l = r->state = request_alloc(r, sizeof *l);
+    l->asked.request = in;
+    if (in->transactional_id_pattern.len > 0)
+        request_run_job(r, NULL, compile_pattern, on_compiled);
+    else
+        ask_coordinators(r);
 }

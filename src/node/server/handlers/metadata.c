@@ -10,7 +10,6 @@
 #include "api/create_topics.h"
 #include "api/metadata.h"
 #include "base/hashmap.h"
-#include "base/io/loop_turns.h"
 #include "client/state/topic.h"
 #include "kafka/security/own_names.h"
 #include "node/server/control/auto_create.h"
@@ -31,6 +30,8 @@ struct query {
     const struct image *image;
     struct auto_create *create; /* topics that do not exist yet */
     int64_t partitions;         /* how many the topics in the answer have in all */
+    bool all;                   /* topics are asked for */
+    bool fits;                  /* the answer, into the request's memory */
 };
 
 static void list_brokers(struct query *q) {
@@ -299,12 +300,24 @@ static void watch_arrival(const struct query *q) {
     if (!has_errors) lost_route_note_lookup(q->request, &to);
 }
 
-/* During a long step another thread serves the loop's other connections. */
-static bool run_step(struct query *q, bool (*step)(struct query *q), bool is_long) {
-    uint32_t left = loop_hand_over_if(q->request->net->loop, is_long);
-    bool ok = step(q);
-    loop_return(q->request->net->loop, left);
-    return ok;
+static void add_topics(struct query *q) { q->fits = q->all ? all_topics(q) : named_topics(q); }
+
+static void add_partitions(struct request *r) {
+    struct query *q = r->state;
+    q->fits = q->fits && list_partitions(q);
+}
+
+static void add_topics_and_partitions(struct request *r) {
+    add_topics(r->state);
+    add_partitions(r);
+}
+
+static void finish(struct request *r) {
+    struct query *q = r->state;
+    if (q->fits && !q->all) watch_arrival(q);
+    if (q->create) auto_create_submit_for(q->create, r);
+    request_finish_or_fail(r, q->fits ? q->out : NULL,
+                           "the response exceeds the memory limit for one request");
 }
 
 void handle_metadata(struct request *r, const struct metadata_request *in) {
@@ -316,25 +329,34 @@ void handle_metadata(struct request *r, const struct metadata_request *in) {
 
     struct metadata_response *out = request_alloc(r, sizeof *out);
     metadata_response_init(out);
-    struct query q = {.request = r, .in = in, .out = out, .image = request_image(r)};
-    bool all = in->topics_n < 0 || (r->version == 0 && in->topics_n == 0), ok;
-    int16_t error = all ? 0 : problem(r, in);
-    if (error)
-        ok = reject_topics(&q, error);
-    else {
-        if (in->allow_auto_topic_creation && auto_create_enabled(r->node)) q.create = auto_create_begin(r);
-        out->cluster_id = kstr_of(r->node->cluster_id);
-        if (in->include_cluster_authorized_operations)
-            out->cluster_authorized_operations = rights_cluster_operations(r);
-        list_brokers(&q);
-        ok = all ? run_step(&q, all_topics, image_topics_n(q.image) >= MANY_TOPICS)
-                 : run_step(&q, named_topics, in->topics_n >= MANY_TOPICS);
-        ok = ok && run_step(&q, list_partitions, q.partitions >= MANY_PARTITIONS);
-        if (ok && !all) watch_arrival(&q);
+    struct query *q = r->state = request_alloc(r, sizeof *q);
+    *q = (struct query){.request = r, .in = in, .out = out, .image = request_image(r)};
+    q->all = in->topics_n < 0 || (r->version == 0 && in->topics_n == 0);
+
+    int16_t error = q->all ? 0 : problem(r, in);
+    if (error) {
+        request_finish_or_fail(r, reject_topics(q, error) ? out : NULL,
+                               "the response exceeds the memory limit for one request");
+        return;
     }
-    if (q.create) auto_create_submit_for(q.create, r);
-    if (ok)
-        request_finish(r, out);
-    else
-        request_fail(r, "the response exceeds the memory limit for one request");
+
+    if (in->allow_auto_topic_creation && auto_create_enabled(r->node)) q->create = auto_create_begin(r);
+    out->cluster_id = kstr_of(r->node->cluster_id);
+    if (in->include_cluster_authorized_operations)
+        out->cluster_authorized_operations = rights_cluster_operations(r);
+    list_brokers(q);
+
+    size_t topics = q->all ? image_topics_n(q->image) : (size_t)in->topics_n;
+    if (topics >= MANY_TOPICS) {
+        request_run_job(r, NULL, add_topics_and_partitions, finish);
+        return;
+    }
+
+    add_topics(q);
+    if (q->partitions >= MANY_PARTITIONS) {
+        request_run_job(r, NULL, add_partitions, finish);
+        return;
+    }
+    add_partitions(r);
+    finish(r);
 }

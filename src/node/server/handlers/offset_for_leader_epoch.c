@@ -26,7 +26,7 @@ static void answer(struct request *r, int32_t replica, struct kstr topic,
                    struct offset_for_leader_epoch_response_epoch_end_offset *o) {
     offset_for_leader_epoch_response_epoch_end_offset_init(o);
     o->partition = asked->partition;
-    struct replica *p = lookup_by_name(r->node, topic, asked->partition, &o->error_code);
+    struct replica *p = lookup_hold(r->node, topic, asked->partition, &o->error_code);
     if (!p) return;
     log_lock(p->log);
     o->error_code = replica_check_leader(p, asked->current_leader_epoch);
@@ -35,6 +35,7 @@ static void answer(struct request *r, int32_t replica, struct kstr topic,
     if (!o->error_code && replica < 0 && o->end_offset >= 0)
         o->end_offset = end_for_consumer(p->log, o->end_offset);
     log_unlock(p->log);
+    replica_unref(p);
 }
 
 void handle_offset_for_leader_epoch(struct request *r, const struct offset_for_leader_epoch_request *in) {

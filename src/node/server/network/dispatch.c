@@ -5,20 +5,21 @@
  * with UNSUPPORTED_VERSION); a header or body that cannot be decoded.
  *
  * Called by server/network/connection. Calls the handler of the API (handlers/<api>.c). */
-#include "base/io/loop_turns.h"
-#include "kafka/wire/probe.h"
 #include "node/server/network/dispatch.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/err.h"
-#include "base/io/relay.h"
+#include "base/io/clock.h"
+#include "base/io/fs/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/wire/api.h"
+#include "kafka/wire/probe.h"
 #include "kafka/wire/text.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/measure.h"
@@ -120,15 +121,6 @@ static const uint8_t *copy_frame(struct request *r, const uint8_t *frame, size_t
     return copy;
 }
 
-/* The bytes of a pipelined request are mostly records, which the decoder skips. */
-static int decode_body(struct request *r, void *body, struct reader *in) {
-    bool is_large = in->end - in->p >= LARGE_BODY && !(r->handler->flags & API_PIPELINED);
-    uint32_t left = loop_hand_over_if(r->net->loop, is_large);
-    int err = r->handler->decode(body, in, r->version, &r->arena);
-    loop_return(r->net->loop, left);
-    return err;
-}
-
 /* The request reaches no handler, and is freed. The login has failed, and closes the connection. */
 static void answer_during_login(struct connection *c, struct request *r, const void *body) {
     ASSERT(!c->first); /* the requests of a login run alone, so this answer overtakes none */
@@ -140,6 +132,61 @@ static void answer_during_login(struct connection *c, struct request *r, const v
     if (r->out && dispatch_encode(r, &burst_here()->out)) burst_out_reset(burst_here());
     net_request_free(c->net, r);
 }
+
+static void run_decoded(struct connection *c, struct request *r, void *body, size_t frame_bytes) {
+    link_request(c, r);
+    c->requests++;
+    c->has_produced |= r->handler->key == API_PRODUCE;
+    if (!c->has_arrived) note_early_request(c, r, body);
+
+    if (c->net->measures || throttle_on(r->node))
+        run_measured(r, body, frame_bytes);
+    else
+        request_run(r, body);
+}
+
+static void reject_undecoded(struct connection *c, struct request *r, int err) {
+    reject_frame(c, describe_decode_error(err), r->handler->key, r->version);
+    net_request_free(c->net, r);
+}
+
+/* ---- a large body ---- */
+
+struct decoding {
+    struct reader in;
+    void *body;
+    size_t frame_bytes;
+    int err;
+};
+
+static void decode_in_job(struct request *r) {
+    struct decoding *d = r->state;
+    d->err = r->handler->decode(d->body, &d->in, r->version, &r->arena);
+}
+
+static void on_decoded(struct request *r) {
+    struct connection *c = r->conn;
+    const struct decoding *d = r->state;
+    r->state = NULL;
+    c->again = true; /* a request that has come behind it may have to interrupt it */
+
+    if (c->closing) /* no handler may begin while the node stops */
+        net_request_free(c->net, r);
+    else if (d->err)
+        reject_undecoded(c, r, d->in.err);
+    else
+        run_decoded(c, r, d->body, d->frame_bytes);
+}
+
+/* The request is linked only once it is decoded. Until then, the pause keeps its connection open. */
+static void decode_as_job(struct connection *c, struct request *r, struct decoding decoding) {
+    ASSERT(!c->first);
+    r->conn = c;
+    r->state = memcpy(request_alloc(r, sizeof decoding), &decoding, sizeof decoding);
+    request_run_job(r, NULL, decode_in_job, on_decoded);
+}
+
+/* ---- a frame ---- */
 
 void dispatch_frame(struct connection *c, const uint8_t *frame, size_t n) {
     ASSERT(c->busy);
@@ -178,30 +225,29 @@ void dispatch_frame(struct connection *c, const uint8_t *frame, size_t n) {
 
     struct reader in = reader_of(frame + HEADER_MIN, n - HEADER_MIN);
     void *body = request_alloc(r, h->in_size);
+
+    /* The bytes of a pipelined request are mostly records, which the decoder skips. A stranger's request has
+     * too little memory to take long. */
+    bool is_large = n >= LARGE_BODY && !(h->flags & API_PIPELINED) && verdict == LOGIN_SERVE;
     if (!version_served) {
         /* ApiVersions: an answer in version 0 tells the client which versions are served. */
         r->version = 0;
         r->state = r; /* any state tells the handler so */
-    } else if (read_header(&in, r) || decode_body(r, body, &in)) {
-        net_request_free(c->net, r);
-        reject_frame(c, describe_decode_error(in.err), key, version);
+    } else if (read_header(&in, r) || (!is_large && h->decode(body, &in, version, &r->arena))) {
+        reject_undecoded(c, r, in.err);
+        return;
+    } else if (is_large) {
+        decode_as_job(c, r, (struct decoding){.in = in, .body = body, .frame_bytes = n});
         return;
     }
 
-    if (verdict == LOGIN_ILLEGAL_STATE) {
+    if (verdict == LOGIN_ILLEGAL_STATE)
         answer_during_login(c, r, body);
-        return;
-    }
-
-    link_request(c, r);
-    c->requests++;
-    c->has_produced |= key == API_PRODUCE;
-    if (!c->has_arrived) note_early_request(c, r, body);
-    if (c->net->measures || throttle_on(r->node))
-        run_measured(r, body, n);
     else
-        request_run(r, body);
+        run_decoded(c, r, body, n);
 }
+
+/* ---- an answer ---- */
 
 int dispatch_write(const struct request *r, struct writer *w) {
     /* The header of ApiVersions never has tagged fields: a client must read it before it knows the
@@ -214,19 +260,10 @@ int dispatch_write(const struct request *r, struct writer *w) {
     return err ? err : w->err;
 }
 
-int dispatch_encode(struct request *r, struct writer *w) {
-    ASSERT(r->done && !r->silent);
-
+static int write_frame(const struct request *r, struct writer *w) {
     size_t length_at = writer_len(w), total_before = writer_total(w);
     write_i32(w, 0); /* the length, once it is known */
-
-    /* An answer is about as large as the memory that it was built in. */
-    bool is_large = r->arena.used >= LARGE_ANSWER && !r->write && !(r->handler->flags & API_PIPELINED);
-    bool off_loop = is_large || r->handler->flags & API_OFF_LOOP;
-    uint32_t left = off_loop ? loop_leave(r->net->loop) : 0;
-    if (is_large) relay_hand_over();
     int err = dispatch_write(r, w);
-    if (off_loop) loop_return(r->net->loop, left);
 
     size_t length = writer_total(w) - total_before - 4;
     if (!err && length > INT32_MAX) err = OE_LIMIT;
@@ -237,5 +274,61 @@ int dispatch_encode(struct request *r, struct writer *w) {
     }
 
     writer_patch_i32(w, length_at, (int32_t)length);
+    return 0;
+}
+
+struct encoded {
+    struct writer frame; /* owns the references to its files */
+    int err;
+    int64_t spent_ns;
+    void (*then)(struct request *r);
+};
+
+bool dispatch_is_long_answer(const struct request *r) {
+    if (r->write) return r->encodes_long;
+
+    /* An answer is about as large as the memory that it was built in. */
+    return r->arena.used >= LARGE_ANSWER && !(r->handler->flags & API_PIPELINED);
+}
+
+static void encode_in_job(struct request *r) {
+    int64_t began_ns = clock_mono_ns();
+    r->encoded->err = write_frame(r, &r->encoded->frame);
+    r->encoded->spent_ns = clock_mono_ns() - began_ns;
+}
+
+static void on_encoded(struct request *r) {
+    int64_t now_ns = throttle_clock(r->conn);
+    if (now_ns) throttle_spent(r->conn, now_ns - r->encoded->spent_ns);
+    r->encoded->then(r);
+}
+
+void dispatch_encode_as_job(struct request *r, void (*then)(struct request *r)) {
+    ASSERT(r->conn && r->conn->first == r && !r->next);
+
+    r->encoded = xcalloc(1, sizeof *r->encoded);
+    r->encoded->then = then;
+    writer_init(&r->encoded->frame, burst_here()->out.limit);
+    request_run_job(r, NULL, encode_in_job, on_encoded);
+}
+
+void dispatch_drop_encoded(struct request *r) {
+    struct writer *frame = &r->encoded->frame;
+    for (int i = 0; i < frame->splices_n; i++) file_unref(frame->splices[i].file);
+    writer_free(frame);
+    free(r->encoded);
+    r->encoded = NULL;
+}
+
+int dispatch_encode(struct request *r, struct writer *w) {
+    ASSERT(r->done && !r->silent);
+    if (!r->encoded) return write_frame(r, w);
+    if (r->encoded->err) return r->encoded->err;
+
+    /* The request has run alone, so no other answer is before it, and the buffer need not be copied. */
+    ASSERT(!writer_total(w));
+    writer_free(w);
+    *w = r->encoded->frame;
+    writer_init(&r->encoded->frame, 0);
     return 0;
 }

@@ -7,12 +7,13 @@
 
 #include "base/assert.h"
 #include "base/container_of.h"
-#include "base/io/relay.h"
+#include "base/io/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/record/compress.h"
 #include "node/server/network/accept/acceptor.h"
 #include "node/server/network/connection.h"
+#include "node/server/network/dispatch.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
 #include "node/server/network/refusal.h"
@@ -26,8 +27,7 @@
 #include "node/server/observe/clients/experience.h"
 #include "node/server/partitions/disk_jobs.h"
 
-enum { LARGE_REQUEST = 64 << 10 }; /* bytes of its arena once it is decoded: thousands of partitions */
-enum { KEPT_BACK = 64 << 10 };     /* bytes of the arena's limit that are reserved for request_alloc */
+enum { KEPT_BACK = 64 << 10 }; /* bytes of the arena's limit that are reserved for request_alloc */
 
 void *request_alloc(struct request *r, size_t size) {
     ASSERT(size <= KEPT_BACK);
@@ -51,23 +51,31 @@ struct image *request_image_again(struct request *r) {
     return request_image(r);
 }
 
-static void done(struct request *r) {
-    ASSERT(!r->done);
-    if (r->off_loop) return; /* request_run sees to it */
+static void mark_done(struct request *r) {
     r->done = true;
-    if (r->out && complaint_is_possible(r)) complain_of_response(r, r->out);
-    if (r->in && loop_now(r->net->loop) - r->began_ms >= SYMPTOM_SLOW_MS) complain_of_delay(r);
-    if (r->out && r->audited) request_audit_response(r);
-    if (r->watched) {
-        if (r->metered) throttle_finish(r);
-        if (r->net->measures) measure_done(r);
-    }
+    if (r->watched && r->net->measures) measure_done(r);
+
     if (r->sender)
         r->sender->answered(r);
     else if (r->orphan)
         net_request_free(r->net, r);
     else
         connection_answer(r->conn);
+}
+
+static void done(struct request *r) {
+    ASSERT(!r->done && !r->encoded);
+    if (r->off_loop) return; /* on_handled sees to it */
+
+    if (r->out && complaint_is_possible(r)) complain_of_response(r, r->out);
+    if (r->in && loop_now(r->net->loop) - r->began_ms >= SYMPTOM_SLOW_MS) complain_of_delay(r);
+    if (r->out && r->audited) request_audit_response(r);
+    if (r->metered) throttle_finish(r); /* the last change to the answer */
+
+    if (r->conn && !r->silent && dispatch_is_long_answer(r))
+        dispatch_encode_as_job(r, mark_done);
+    else
+        mark_done(r);
 }
 
 void request_finish(struct request *r, const void *out) {
@@ -85,6 +93,11 @@ void request_finish_silent(struct request *r) {
 }
 
 void request_fail(struct request *r, const char *why) {
+    if (r->off_loop) { /* the connection belongs to the loop */
+        r->failure = why;
+        return;
+    }
+
     if (r->conn) {
         LOG_LIMITED(LOG_WARN, "server", "%s:%d: %s: %s; connection closed", r->conn->peer.host,
                     r->conn->peer.port, r->handler->name, why);
@@ -104,23 +117,37 @@ static bool is_admitted(struct request *r, void *body) {
     return false;
 }
 
+static void handle_in_job(struct request *r) {
+    r->handler->handle(r, (void *)(uintptr_t)r->in);
+    ASSERT(r->out || r->silent || r->failure);
+}
+
+static void on_handled(struct request *r) {
+    r->off_loop = false;
+    if (r->failure)
+        request_fail(r, r->failure);
+    else
+        done(r);
+}
+
+bool request_move_to_job(struct request *r) {
+    if (r->off_loop) return false;
+
+    r->off_loop = true;
+    request_run_job(r, NULL, handle_in_job, on_handled);
+    return true;
+}
+
 void request_run(struct request *r, void *body) {
     r->in = body;
     r->began_ms = loop_now(r->net->loop);
     if (r->conn && !r->conn->is_remembered) experience_remember_client(r);
 
     if (access_on(r->node) && !is_admitted(r, body)) return;
-    if (!(r->handler->flags & API_OFF_LOOP)) {
+    if (r->handler->flags & API_OFF_LOOP)
+        request_move_to_job(r);
+    else
         r->handler->handle(r, body);
-        return;
-    }
-    uint32_t left = loop_leave(r->net->loop);
-    if (r->arena.used >= LARGE_REQUEST) relay_hand_over();
-    r->off_loop = true;
-    r->handler->handle(r, body);
-    r->off_loop = false;
-    loop_return(r->net->loop, left);
-    done(r);
 }
 
 void request_run_alone(struct request *r) {
@@ -128,19 +155,31 @@ void request_run_alone(struct request *r) {
     if (r->conn) r->conn->alone = r;
 }
 
+void request_admit_others(struct request *r) {
+    ASSERT(!r->done);
+    if (!r->conn) return;
+
+    ASSERT(r->conn->alone == r);
+    r->conn->alone = NULL;
+    connection_answer(r->conn);
+}
+
 struct request_job {
     struct disk_job job; /* first */
     struct request *request;
     struct connection *paused; /* NULL: the client had gone */
     void (*work)(struct request *r), (*then)(struct request *r);
+    int64_t spent_ns; /* for the quota on time */
 };
 
 static void run_job(struct disk_job *j) {
-    const struct request_job *job = (struct request_job *)j;
+    struct request_job *job = (struct request_job *)j;
     struct burst own = {.codec = codec_create()}, *before = burst_here();
+    int64_t began_ns = clock_mono_ns();
 
     this_thread.own = &own;
     job->work(job->request);
+    job->spent_ns = clock_mono_ns() - began_ns;
     this_thread.own = before;
     codec_destroy(own.codec);
 }
@@ -148,6 +187,7 @@ static void run_job(struct disk_job *j) {
 static void on_job_done(struct disk_job *j) {
     struct request_job job = *(struct request_job *)j;
     free(j);
+    job.request->local_ns += job.spent_ns;
 
     if (job.paused) connection_resume(job.paused);
     job.then(job.request);

@@ -32,6 +32,7 @@
 
 struct awaited;
 struct connection;
+struct encoded;
 struct identity;
 struct image;
 struct net;
@@ -51,8 +52,8 @@ enum api_flags {
         1, /* the next request of the connection may begin before this one is finished; decoded in place */
     API_ON_CONTROLLERS = 2, /* served by the listeners of controllers instead */
     API_EVERYWHERE = 4,     /* served by both */
-    /* The handler waits for disks or takes long, so it runs off the loop (base/io/relay.h). It touches only
-     * its request and what any thread may touch, and finishes the request before it returns. */
+    /* The handler waits for disks or takes long, so it runs as a job (request_run_job). It touches only its
+     * request and what any thread may touch, and finishes the request before it returns. */
     API_OFF_LOOP = 8,
 };
 
@@ -116,7 +117,8 @@ struct request {
     struct identity *who;        /* network/principal; NULL: the client is not authenticated */
     const char *host;            /* set by request_keep_host, or NULL */
     bool done, silent, orphan;
-    bool off_loop;         /* its handler runs off the loop */
+    bool off_loop;         /* its handler runs as a job */
+    bool encodes_long;     /* set by a handler whose `write` would hold up the loop */
     bool asks_coordinator; /* coordination/coord_call */
     bool failed;           /* done, and the connection closes after it */
     /* network/complaints: a Produce or Fetch has an error; the event log has its denial */
@@ -134,12 +136,14 @@ struct request {
     int32_t awaited_broker;  /* it was for this one */
     /* network/throttle: quotas were set when it began, so its time is counted */
     bool metered, charged;
-    int32_t throttle_ms;  /* how long a quota wants the client to be silent after the answer */
-    struct timing timing; /* while net->measures is not NULL */
-    int64_t local_ns;     /* the loop's time in its handler; measured while quotas on time are set */
-    const void *out;      /* the response, once done */
-    const void *audited;  /* network/audited: the decoded request; NULL: its response leaves no entry */
-    const void *denied;   /* server/network/rights: the errors that the response gets; NULL: none */
+    int32_t throttle_ms;     /* how long a quota wants the client to be silent after the answer */
+    struct timing timing;    /* while net->measures is not NULL */
+    int64_t local_ns;        /* the loop's time in its handler; measured while quotas on time are set */
+    const void *out;         /* the response, once done */
+    const char *failure;     /* what a handler that runs as a job has passed to request_fail */
+    struct encoded *encoded; /* network/dispatch: the answer's bytes, if a job has written them; owned */
+    const void *audited;     /* network/audited: the decoded request; NULL: its response leaves no entry */
+    const void *denied;      /* server/network/rights: the errors that the response gets; NULL: none */
     /* Set by a handler whose answer would not fit into the request's memory: writes it piece by piece from
      * `out`, once, in the place of the API's encoder. 0 or an error. */
     int (*write)(const struct request *r, struct writer *w);
@@ -199,12 +203,17 @@ void request_reject(struct request *r, int16_t error, const char *message);
 /* For a handler of an API_PIPELINED API, before it returns: no later request of the connection begins before
  * this one is answered, because it could overtake this one. */
 void request_run_alone(struct request *r);
+/* Loop thread, after request_run_alone and outside of the handler: later requests may begin again. */
+void request_admit_others(struct request *r);
 /* Loop thread, for an API that is not API_PIPELINED. Runs work(r) as a job (partitions/disk_jobs.h), because
  * it may wait for a disk or takes long, and afterwards then(r) on the loop. Meanwhile the request belongs to
- * the job, and r->conn does not change. Replicas must be looked up before, and held. `work` may use
+ * the job, and r->conn does not change. It needs references to its replicas (lookup_hold). `work` may use
  * burst_here()->codec, and must not finish the request. lane NULL: that of its API. */
 void request_run_job(struct request *r, const void *lane, void (*work)(struct request *r),
                      void (*then)(struct request *r));
+/* For a handler that meets the terms of API_OFF_LOOP, and sees at its beginning that it would take long.
+ * True: it must return, and is called again as a job. False: this is that job. */
+bool request_move_to_job(struct request *r);
 /* Any thread: runs fn(r) on the request's loop. */
 void request_resume(struct request *r, void (*fn)(struct request *r));
 /* The same for many requests that end at one moment, when a high watermark moves: the answers of a connection

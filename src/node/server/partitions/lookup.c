@@ -57,6 +57,23 @@ struct replica *lookup_by_name(struct node *n, struct kstr topic, int32_t partit
     return unless_blocked(p, error);
 }
 
+struct replica *lookup_hold(struct node *n, struct kstr topic, int32_t partition, int16_t *error) {
+    if (topic.len <= 0) topic = KSTR("");
+    struct replica *p = replicas_get(n->partitions->replicas, topic.s, (size_t)topic.len, partition);
+    if (!p) {
+        enum replica_missing why;
+        replicas_find(n->partitions->replicas, topic.s, (size_t)topic.len, partition, &why);
+        bool has_just_come = why == REPLICA_THERE;
+        *error = has_just_come ? KERR_NOT_LEADER_OR_FOLLOWER : error_of(n, why, NULL, topic, partition);
+        return NULL;
+    }
+
+    *error = KERR_NONE;
+    if (unless_blocked(p, error)) return p;
+    replica_unref(p);
+    return NULL;
+}
+
 struct replica *lookup_by_id(struct node *n, const struct uuid *id, int32_t partition, int16_t *error) {
     enum replica_missing why;
     struct replica *p = replicas_find_by_id(n->partitions->replicas, id, partition, &why);

@@ -1,5 +1,5 @@
 /* Finds the partition that a client names: its replica here, or the error code for the answer. Network loop;
- * the result is valid until the end of the burst. */
+ * the result is valid until the end of the burst. A job uses lookup_hold. */
 #ifndef OTTLA_NODE_SERVER_PARTITIONS_LOOKUP_H
 #define OTTLA_NODE_SERVER_PARTITIONS_LOOKUP_H
 
@@ -18,6 +18,8 @@ struct replica;
  * KAFKA_STORAGE_ERROR if its log directory is missing or hangs. The caller checks whether this node leads it,
  * with the log's lock held. */
 struct replica *lookup_by_name(struct node *n, struct kstr topic, int32_t partition, int16_t *error);
+/* The same on any thread. Returns a reference. */
+struct replica *lookup_hold(struct node *n, struct kstr topic, int32_t partition, int16_t *error);
 /* By id: UNKNOWN_TOPIC_ID instead of the first. */
 struct replica *lookup_by_id(struct node *n, const struct uuid *id, int32_t partition, int16_t *error);
 /* Does the metadata place a replica of the partition on this node? By id if that is not NULL. */
