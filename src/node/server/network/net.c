@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "kafka/record/compress.h"
 #include "node/server/network/connection.h"
+#include "node/server/network/dispatch.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/security/access.h"
 #include "node/server/network/security/principal.h"
@@ -58,6 +59,7 @@ void net_request_free(struct net *n, struct request *r) {
     identity_unref(r->who);
     request_memory_add(&n->node->network->request_memory, -(int64_t)r->owned_n);
     free(r->owned);
+    if (r->encoded) dispatch_drop_encoded(r);
     if (n->free_count >= POOLED_REQUESTS) {
         free(r);
         return;
