@@ -14,9 +14,9 @@
 enum { FIRST_VERSION_WITH_RENEW = 2 };
 
 struct acknowledge {
+    struct share_acks acks; /* first */
     const struct share_acknowledge_request *in;
     int64_t session;
-    struct share_acks acks;
 };
 
 static void answer_partition(struct request *r, const struct share_ack *a, struct leader_nodes *leaders,
@@ -123,5 +123,5 @@ void handle_share_acknowledge(struct request *r, const struct share_acknowledge_
         request_fail(r, "out of memory");
         return;
     }
-    share_acks_begin(&k->acks, finish);
+    share_acks_begin(&k->acks, NULL, finish);
 }

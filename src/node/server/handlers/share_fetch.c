@@ -3,7 +3,7 @@
  *
  * A fetch looks at its share partitions (server/shares/share_take). If there are enough bytes, an error, or
  * no time left, it acquires records. If not, it waits for an append, for records that are given back, or for
- * the end of its time, and looks again.
+ * the end of its time, and looks again. A step that the loop cannot take without waiting is a job.
  *
  * The answer (server/shares/share_reply) leaves when the acknowledgements are written and the fetch is done.
  *
@@ -31,13 +31,14 @@
 enum { FIRST_VERSION_WITH_RENEW = 2, FIRST_VERSION_WITH_MODES = 2 };
 
 struct share_fetching {
+    struct share_acks acks; /* first */
     struct request *request;
     const struct share_fetch_request *in;
     struct share_context context;
-    struct share_acks acks;
     struct share_take take;
     struct fetch_wait *wait; /* NULL: not waiting */
     int64_t deadline;
+    bool expired;               /* the deadline had passed when the last look began */
     bool fetched, acknowledged; /* both: it can be answered */
     bool gone;                  /* the client */
     struct timer idle;          /* delays the answer if no session could be created */
@@ -101,20 +102,48 @@ static void end_wait(struct share_fetching *f) {
     f->wait = NULL;
 }
 
-static void finish_fetch(struct share_fetching *f) {
-    end_wait(f);
-    share_take_acquire(&f->take);
+static void on_fetched(struct request *r) {
+    struct share_fetching *f = r->state;
     f->fetched = true;
     maybe_answer(f);
 }
 
-static void on_look(struct request *r, bool expired) {
-    struct share_fetching *f = r->state;
-    share_take_look(&f->take);
-    if (expired || share_take_is_enough(&f->take))
+static void acquire_in_job(struct request *r) {
+    share_take_acquire(&((struct share_fetching *)r->state)->take);
+}
+static void look_in_job(struct request *r) { share_take_look(&((struct share_fetching *)r->state)->take); }
+
+static void finish_fetch(struct share_fetching *f) {
+    end_wait(f);
+    if (share_take_try_acquire(&f->take))
+        on_fetched(f->request);
+    else
+        request_run_job(f->request, f->take.lane, acquire_in_job, on_fetched);
+}
+
+static void finish_or_wait_on(struct share_fetching *f) {
+    if (f->expired || share_take_is_enough(&f->take))
         finish_fetch(f);
     else
         share_take_drop(&f->take);
+}
+
+static void on_looked_again(struct request *r) {
+    struct share_fetching *f = r->state;
+    fetch_wait_resume(f->wait);
+    finish_or_wait_on(f);
+}
+
+static void on_look(struct request *r, bool expired) {
+    struct share_fetching *f = r->state;
+    f->expired = expired;
+    if (share_take_try_look(&f->take)) {
+        finish_or_wait_on(f);
+        return;
+    }
+
+    fetch_wait_suspend(f->wait);
+    request_run_job(r, f->take.lane, look_in_job, on_looked_again);
 }
 
 static void on_cancel(struct request *r) { /* the client has gone: what it would acquire, it would lose */
@@ -181,26 +210,34 @@ static void set_limits(struct share_fetching *f) {
     t->min_bytes = in->min_bytes < t->max_bytes ? in->min_bytes : t->max_bytes;
 }
 
-/* False: it waits, and comes back. */
-static bool fetch(struct share_fetching *f) {
-    struct request *r = f->request;
-    const struct share_fetch_request *in = f->in;
-    set_limits(f);
-    if (r->version >= FIRST_VERSION_WITH_RENEW && in->is_renew_ack) {
-        f->take.parts_n = 0; /* the answer must be quick */
-        return true;
-    }
-    f->deadline = loop_now(r->net->loop) + (in->max_wait_ms > 0 ? in->max_wait_ms : 0);
-    if (!share_take_open(&f->take)) return true;
-    share_take_look(&f->take);
+static void on_first_look(struct request *r) {
+    struct share_fetching *f = r->state;
 
     /* As a Fetch, it gives remote storage its time while there is nothing else to send. */
     int64_t now = loop_now(r->net->loop), store_ms = remote_fetch_wait_ms(r->node->partitions->remote);
     bool waits_for_store = f->take.loading && !f->take.bytes;
     if (waits_for_store && f->deadline < now + store_ms) f->deadline = now + store_ms;
-    if (!share_take_is_enough(&f->take) && (in->max_wait_ms > 0 || waits_for_store) && wait(f)) return false;
-    share_take_acquire(&f->take);
-    return true;
+
+    bool may_wait = f->in->max_wait_ms > 0 || waits_for_store;
+    if (share_take_is_enough(&f->take) || !may_wait || !wait(f)) finish_fetch(f);
+}
+
+/* The acknowledgements come first, because they make room for more records. */
+static void begin_fetch(struct request *r) {
+    struct share_fetching *f = r->state;
+    const struct share_fetch_request *in = f->in;
+    set_limits(f);
+    f->deadline = loop_now(r->net->loop) + (in->max_wait_ms > 0 ? in->max_wait_ms : 0);
+
+    bool renews = r->version >= FIRST_VERSION_WITH_RENEW && in->is_renew_ack;
+    if (renews) f->take.parts_n = 0; /* the answer must be quick */
+
+    if (renews || !share_take_open(&f->take))
+        on_fetched(r);
+    else if (share_take_try_look(&f->take))
+        on_first_look(r);
+    else
+        request_run_job(r, f->take.lane, look_in_job, on_first_look);
 }
 
 static void on_acknowledged(struct request *r) {
@@ -341,7 +378,8 @@ void handle_share_fetch(struct request *r, const struct share_fetch_request *in)
         return;
     }
     r->cancel = on_cancel;
-    if (acknowledges) share_acks_begin(&f->acks, on_acknowledged);
-    f->fetched = fetch(f);
-    maybe_answer(f);
+    if (acknowledges)
+        share_acks_begin(&f->acks, begin_fetch, on_acknowledged);
+    else
+        begin_fetch(r);
 }

@@ -5,6 +5,7 @@
 
 #include "api/share_acknowledge.h"
 #include "api/share_fetch.h"
+#include "base/assert.h"
 #include "base/pending.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
@@ -12,6 +13,8 @@
 #include "node/server/network/net.h"
 #include "node/server/network/security/rights.h"
 #include "node/server/share_fetch/shares.h"
+
+enum { LARGE_REQUEST = 256 << 10 }; /* bytes of its arena; checking it would hold up the loop */
 
 struct kstr share_ack_message(const struct share_ack *a) {
     return kstr_of(a->why);
@@ -65,32 +68,36 @@ static int16_t apply(struct share_acks *a, struct share_ack *ack, struct shared_
                                        shares_now(), w, &ack->why);
 }
 
-static void acknowledge(struct share_acks *a, struct share_ack *ack, int16_t denied) {
+/* False: it would hold up the loop, and nothing was done. */
+static bool acknowledge(struct share_acks *a, struct share_ack *ack, int16_t denied, bool on_loop) {
     struct share_write w;
     ack->error = check(a, ack, denied);
     if (ack->error || !ack->batches_n) {
         one_less(a);
-        return;
+        return true;
     }
+
     a->asked = true;
     struct shared_partition *p = shares_get(a->request->node->shares, a->group, &ack->topic, ack->index);
     if (!p) {
         ack->error = KERR_UNKNOWN_TOPIC_OR_PARTITION;
         ack->why = kerr_message(KERR_UNKNOWN_TOPIC_OR_PARTITION);
         one_less(a);
-        return;
+        return true;
     }
+
     shared_lock(p);
-    int16_t error = apply(a, ack, p, &w);
-    if (error) {
-        ack->error = error;
+    bool takes_job = on_loop && shared_is_large(p);
+    if (!takes_job) ack->error = apply(a, ack, p, &w);
+    if (ack->error) {
         one_less(a);
-    } else {
+    } else if (!takes_job) {
         shared_arm(p);
         shared_write(p, &w, on_written, ack);
     }
     shared_unlock(p);
     shared_unref(p);
+    return !takes_job;
 }
 
 static void measure_types(struct measures *m, const struct share_ack *a) {
@@ -137,18 +144,36 @@ void share_acks_add(struct share_acks *a, const struct uuid *topic, int32_t inde
         (struct share_ack){.topic = *topic, .index = index, .batches = batches, .batches_n = n, .all = a};
 }
 
-void share_acks_begin(struct share_acks *a, void (*finish)(struct request *r)) {
-    struct loop *loop = a->request->net->loop;
+/* False: the loop has left the rest to a job. */
+static bool apply_rest(struct share_acks *a, bool on_loop) {
     int16_t denied = KERR_NONE;
+    for (int32_t first = a->next; a->next < a->n; a->next++) {
+        struct share_ack *ack = &a->acks[a->next];
+        if (a->next == first || !uuid_equal(&ack->topic, &ack[-1].topic))
+            denied = rights_on_topic(a->request, ACL_READ, &ack->topic, KSTR_NULL, 1);
+        if (!acknowledge(a, ack, denied, on_loop)) return false;
+    }
+    return true;
+}
+
+static void apply_in_job(struct request *r) { apply_rest(r->state, false); }
+
+static void on_applied(struct request *r) {
+    struct share_acks *a = r->state;
+    one_less(a);
+    if (a->applied) a->applied(r);
+}
+
+void share_acks_begin(struct share_acks *a, void (*applied)(struct request *r),
+                      void (*finish)(struct request *r)) {
+    struct request *r = a->request;
+    ASSERT(r->state == a);
+    a->applied = applied;
     a->finish = finish;
     atomic_init(&a->left, a->n + 1);
-    uint32_t left = loop_leave(loop); /* a batch may have a million records, each with a state of its own */
-    for (int32_t i = 0; i < a->n; i++) {
-        const struct uuid *topic = &a->acks[i].topic;
-        if (!i || !uuid_equal(topic, &a->acks[i - 1].topic))
-            denied = rights_on_topic(a->request, ACL_READ, topic, KSTR_NULL, 1);
-        acknowledge(a, &a->acks[i], denied);
-    }
-    loop_return(loop, left);
-    one_less(a);
+
+    if (r->arena.used < LARGE_REQUEST && apply_rest(a, true))
+        on_applied(r);
+    else
+        request_run_job(r, NULL, apply_in_job, on_applied);
 }

@@ -24,13 +24,13 @@ struct share_ack {
 
 struct share_acks {
     struct request *request;
-    void (*finish)(struct request *r);
+    void (*applied)(struct request *r), (*finish)(struct request *r);
     struct kstr group, member;
     struct share_settings settings;
     bool renew_known, renew; /* the request's version has RENEW; the request renews locks */
     struct share_ack *acks;
-    int32_t n;
-    bool asked; /* some have reached a share partition */
+    int32_t n, next; /* next: the first that is not applied yet */
+    bool asked;      /* some have reached a share partition */
     _Atomic int left;
 };
 
@@ -39,9 +39,11 @@ struct share_acks {
 bool share_acks_reserve(struct share_acks *a, size_t n);
 void share_acks_add(struct share_acks *a, const struct uuid *topic, int32_t index,
                     const struct share_acknowledgement *batches, int32_t n);
-/* Network loop, with the connection entered; may leave the loop (base/io/relay.h). The caller has set the
- * fields from `request` to `renew`, and added the acks. finish runs later, on the request's loop. */
-void share_acks_begin(struct share_acks *a, void (*finish)(struct request *r));
+/* Network loop. The caller has set the fields from `group` to `renew` and the request, whose state begins
+ * with `a`, and has added the acks. `applied` (may be NULL) is called when the share partitions have them: at
+ * once, or after a job. `finish` is called later, when they are written. Both run on the request's loop. */
+void share_acks_begin(struct share_acks *a, void (*applied)(struct request *r),
+                      void (*finish)(struct request *r));
 /* In finish: for /metrics. */
 void share_acks_measure(const struct share_acks *a);
 /* In finish: does the answer mention it? */

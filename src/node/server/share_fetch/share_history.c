@@ -15,6 +15,7 @@
 #include "node/server/share_fetch/share_read.h"
 #include "node/server/share_fetch/shares.h"
 #include "node/storage/log.h"
+#include "node/storage/log_lock.h"
 
 enum { ARENA_MAX = 64 << 20 };
 
@@ -96,7 +97,6 @@ int16_t share_history_check(struct shared_partition *p, const struct share_state
     struct log_history history;
     struct arena arena;
     arena_init(&arena, ARENA_MAX);
-    uint32_t left = loop_leave(p->home->loop);
     log_lock(log);
     int16_t error = check_leader(p);
     if (!error) error = kerr_of_storage(replica_open(p->replica, loop_wall(p->home->loop)));
@@ -106,7 +106,6 @@ int16_t share_history_check(struct shared_partition *p, const struct share_state
         set_mark(mark, &history, *fork < 0 ? delivered_to : *fork);
     }
     log_unlock(log);
-    loop_return(p->home->loop, left);
     arena_free(&arena);
 
     if (*fork >= 0 && share_history_is_reset(stored))
@@ -137,15 +136,19 @@ struct share_log_mark share_history_mark_at(struct shared_partition *p, int64_t 
     return mark;
 }
 
-void share_history_pass(struct shared_partition *p, int64_t last_offset) {
+bool share_history_pass(struct shared_partition *p, int64_t last_offset, bool on_loop) {
     shared_lock(p);
     struct share_log_mark mark = p->mark;
     shared_unlock(p);
-    if (last_offset < mark.end) return;
+    if (last_offset < mark.end) return true;
 
     /* A disk that hangs holds the log's lock, and loops must still get the share partition's. */
     struct log *log = p->replica->log;
-    log_lock(log);
+    if (!on_loop)
+        log_lock(log);
+    else if (!log_try_lock_to_read(log))
+        return false;
+
     bool is_known = !check_leader(p) && log_is_open(log);
     if (is_known && mark.end && log_epoch_for_offset(log, last_offset) == mark.epoch) {
         mark.end = last_offset + 1;
@@ -161,4 +164,5 @@ void share_history_pass(struct shared_partition *p, int64_t last_offset) {
     shared_lock(p);
     if (last_offset < mark.end && p->mark.end < mark.end) p->mark = mark;
     shared_unlock(p);
+    return true;
 }

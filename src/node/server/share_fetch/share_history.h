@@ -26,15 +26,16 @@ struct share_log_mark {
 
 /* Has the group got no record since an administrator set its offset? */
 bool share_history_is_reset(const struct share_state_response *stored);
-/* Home loop, without locks. Sets *fork to the offset from which the stored state speaks of records that the
+/* In a job, without locks. Sets *fork to the offset from which the stored state speaks of records that the
  * log no longer has, and logs that; -1: there is none. *mark is for what remains. 0 or Kafka's error code. */
 int16_t share_history_check(struct shared_partition *p, const struct share_state_response *stored,
                             struct share_log_mark *mark, int64_t *fork);
 /* With the log's lock, on the leader. The mark of a group that begins at this offset of the log. It is all
  * zeros if the log is about to be cut. */
 struct share_log_mark share_history_mark_at(struct shared_partition *p, int64_t offset);
-/* Off the loop, without locks. Moves the partition's mark past records that are about to be acquired. If the
- * mark stays before `last_offset`, the log may have changed since they were read, and they must not be. */
-void share_history_pass(struct shared_partition *p, int64_t last_offset);
+/* Without locks. Moves the partition's mark past records that are about to be acquired. If the mark stays
+ * before `last_offset`, the log may have changed since they were read, and they must not be. False: the caller
+ * is a loop, and would have to wait for the log. */
+bool share_history_pass(struct shared_partition *p, int64_t last_offset, bool on_loop);
 
 #endif

@@ -1,7 +1,7 @@
 /* A job travels from a network loop to the coordinator's thread (share_state_step, or another broker's) and
- * back. A write ends there. A load ends on the share partition's home loop, which may look into the log to
- * find where to start. While the coordinator is not available (its topic is being created, its partition
- * loads), the job waits on the home loop and tries again.
+ * back. A write ends there. A load ends on the share partition's home loop, after a disk job has looked into
+ * the log to find where to start. While the coordinator is not available (its topic is being created, its
+ * partition loads), the job waits on the home loop and tries again.
  *
  * If a load finds that the log was truncated (share_history.h), its job writes that, and then reads again. So
  * it does if the state has no position in the log yet.
@@ -34,6 +34,7 @@
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
+#include "node/server/partitions/disk_jobs.h"
 #include "node/server/share_fetch/shares_internal.h"
 #include "node/storage/log.h"
 
@@ -57,6 +58,9 @@ struct persist {
     struct timer timer;
     struct mail mail;
     struct share_retry retry;
+    struct disk_job in_log; /* a load compares the stored state with the log, and finds the next three */
+    int16_t error;
+    int64_t fork, start;
     struct remote_search search; /* finds a start offset by time, during a load */
     bool waits_for_store;        /* likewise */
     bool is_pinning, has_pinned; /* a load writes the state's first position; it has tried that */
@@ -184,11 +188,9 @@ static int16_t find_start(struct persist *j, int64_t *start) {
     share_settings_get(p->shares->node, image, p->group, &settings);
     image_unref(image);
     struct codec *codec = codec_create();
-    uint32_t left = loop_leave(p->home->loop);
     log_lock(p->replica->log);
     int16_t error = first_offset(j, &settings, codec, start);
     log_unlock(p->replica->log);
-    loop_return(p->home->loop, left);
     codec_destroy(codec);
     return error;
 }
@@ -263,35 +265,8 @@ static void read_again(struct persist *j) {
     submit(j);
 }
 
-static void end_load(struct persist *j) {
+static void end_load(struct persist *j, int16_t error) {
     const struct share_state_response *from = j->op.response;
-    int16_t error = from ? for_client(from->error) : KERR_UNKNOWN_SERVER_ERROR;
-
-    /* A group can do without its first position. If the state has changed meanwhile, the read shows that. */
-    bool has_pin_ended = j->is_pinning && from && !share_retry_helps(from->error);
-    if (has_pin_ended || (!error && j->op.api == SHARE_STATE_WRITE)) {
-        read_again(j);
-        return;
-    }
-
-    int64_t fork = -1;
-    if (!error) error = share_history_check(j->p, from, &j->mark, &fork);
-    if (!error && fork >= 0) {
-        begin_truncation(j, from, fork);
-        return;
-    }
-
-    j->waits_for_store = false;
-    int64_t start = error ? START_UNKNOWN : from->start_offset;
-    if (!error && start == START_UNKNOWN) error = find_start(j, &start);
-    if (j->waits_for_store && try_again(j, KERR_COORDINATOR_LOAD_IN_PROGRESS)) return;
-    if (!error && needs_pinning(j, from, start)) {
-        begin_pinning(j, from);
-        return;
-    }
-
-    if (!error) error = load(j, from, start);
-
     if (j->began_ns && !error)
         histogram_record(&j->p->home->measures->share_load, clock_mono_ns() - j->began_ns);
     if (error) {
@@ -302,6 +277,49 @@ static void end_load(struct persist *j) {
     }
     if (atomic_exchange(&j->p->rests, false)) shared_rest(j->p);
     free_job(j);
+}
+
+static void look_into_log(struct disk_job *job) {
+    struct persist *j = container_of(job, struct persist, in_log);
+    const struct share_state_response *from = j->op.response;
+
+    j->waits_for_store = false;
+    j->start = from->start_offset;
+    j->error = share_history_check(j->p, from, &j->mark, &j->fork);
+    if (!j->error && j->fork < 0 && j->start == START_UNKNOWN) j->error = find_start(j, &j->start);
+}
+
+static void on_looked_into_log(struct disk_job *job) { /* home loop */
+    struct persist *j = container_of(job, struct persist, in_log);
+    const struct share_state_response *from = j->op.response;
+    if (j->waits_for_store && try_again(j, KERR_COORDINATOR_LOAD_IN_PROGRESS)) return;
+
+    if (j->error)
+        end_load(j, j->error);
+    else if (j->fork >= 0)
+        begin_truncation(j, from, j->fork);
+    else if (needs_pinning(j, from, j->start))
+        begin_pinning(j, from);
+    else
+        end_load(j, load(j, from, j->start));
+}
+
+/* The coordinator has answered. */
+static void continue_load(struct persist *j) {
+    struct shared_partition *p = j->p;
+    const struct share_state_response *from = j->op.response;
+    int16_t error = from ? for_client(from->error) : KERR_UNKNOWN_SERVER_ERROR;
+
+    /* A group can do without its first position. If the state has changed meanwhile, the read shows that. */
+    bool has_pin_ended = j->is_pinning && from && !share_retry_helps(from->error);
+    if (has_pin_ended || (!error && j->op.api == SHARE_STATE_WRITE)) {
+        read_again(j);
+    } else if (error) {
+        end_load(j, error);
+    } else {
+        j->in_log = (struct disk_job){.work = look_into_log, .done = on_looked_into_log};
+        disk_job_submit(p->shares->node, p->home->loop, &j->in_log, log_dir(p->replica->log));
+    }
 }
 
 /* ---- the check of an idle partition ---- */
@@ -342,7 +360,7 @@ static void end_read(struct persist *j) {
     if (j->is_check)
         end_check(j);
     else
-        end_load(j);
+        continue_load(j);
 }
 
 static void on_loaded(struct mail *m) { /* home loop */

@@ -3,9 +3,11 @@
 
 #include <stdlib.h>
 
+#include "base/assert.h"
 #include "base/err.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
+#include "node/replica/read_lock.h"
 #include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
 #include "node/replica/role.h"
@@ -15,8 +17,10 @@
 #include "node/server/network/security/rights.h"
 #include "node/server/partitions/current_leader.h"
 #include "node/server/share_fetch/share_read.h"
+#include "node/storage/repair/damage.h"
 
-enum { TRIES = 4 }; /* others acquire from the same share partition meanwhile */
+enum { TRIES = 4 };                               /* others acquire from the same share partition meanwhile */
+enum { MANY_PARTS = 2000, MANY_BYTES = 4 << 20 }; /* going through them would hold up the loop */
 
 /* ---- the beginning ---- */
 
@@ -51,12 +55,31 @@ bool share_take_open(struct share_take *t) {
     return any && t->max_records > 0 && t->max_bytes > 0;
 }
 
+/* ---- what the loop leaves to a job ---- */
+
+static void give_up(struct share_take *t, const struct share_part *p) {
+    ASSERT(t->on_loop);
+    if (!t->gave_up) t->lane = p ? log_dir(p->shared->replica->log) : NULL;
+    t->gave_up = true;
+}
+
+/* False: the loop has given up. */
+static bool lock_log(struct share_take *t, const struct share_part *p) {
+    struct replica *replica = p->shared->replica;
+    if (!t->on_loop)
+        log_lock(replica->log);
+    else if (t->gave_up || !replica_try_lock_to_read(replica))
+        give_up(t, p);
+    return !t->gave_up;
+}
+
 /* ---- an evaluation ---- */
 
 /* It has ended here: because another broker leads the partition now? */
 static void look_whether_led(struct share_take *t, struct share_part *p) {
     struct replica *replica = p->shared->replica;
-    log_lock(replica->log);
+    if (!lock_log(t, p)) return;
+
     p->error = replica_check_leader(replica, -1);
     log_unlock(replica->log);
     p->answered = p->error;
@@ -105,6 +128,19 @@ static uint32_t bytes_between(struct log *log, int64_t first, int64_t last, int6
     return bytes;
 }
 
+/* With the log's lock held. OE_AGAIN: only a job may do that. */
+static int read_local(const struct share_take *t, struct share_part *p, int64_t offset, uint32_t limit,
+                      int64_t bound, bool min_one) {
+    struct replica *replica = p->shared->replica;
+    struct arena *aborted_to = t->settings->read_committed ? &t->request->arena : NULL;
+    if (!t->on_loop || limit < MANY_BYTES)
+        return replica_read(replica, offset, limit, bound, min_one, aborted_to, &p->slice);
+
+    /* Verifying so many bytes would take long, but fresh ones do not need it. */
+    int err = log_read_verified(replica->log, offset, limit, bound, min_one, aborted_to, &p->slice);
+    return err == OE_UNVERIFIED || err == OE_CORRUPT ? OE_AGAIN : err;
+}
+
 /* With the log's lock held. */
 static int16_t read_locked(struct share_take *t, struct share_part *p, uint32_t limit, bool min_one) {
     struct replica *replica = p->shared->replica;
@@ -123,14 +159,19 @@ static int16_t read_locked(struct share_take *t, struct share_part *p, uint32_t 
 
     bool committed = t->settings->read_committed;
     int64_t bound = committed ? log_last_stable_offset(log) : log_high_watermark(log);
-    if (p->offset < log_start_offset(log)) return KERR_OFFSET_OUT_OF_RANGE;
+    p->log_start = log_start_offset(log);
+    if (p->offset < p->log_start) return KERR_OFFSET_OUT_OF_RANGE;
     /* An administrator may have set the group's offset beyond the end of the log: then the fetch waits. (The
      * reference sends an empty response at once, so the client asks again at once.) */
     if (p->offset >= bound) return 0;
 
-    struct arena *aborted_to = committed ? &t->request->arena : NULL;
     int64_t offset = p->offset;
+    if (offset < log_local_start_offset(log) && t->on_loop) { /* that needs more than a reader's lock */
+        give_up(t, p);
+        return KERR_NONE;
+    }
     if (offset < log_local_start_offset(log)) {
+        struct arena *aborted_to = committed ? &t->request->arena : NULL;
         int result = remote_read(replica, offset, limit, bound, min_one, aborted_to, &p->slice);
         p->remote = result != OE_RANGE;
         t->loading |= result > 0;
@@ -143,7 +184,11 @@ static int16_t read_locked(struct share_take *t, struct share_part *p, uint32_t 
     int64_t needed = bytes_between(log, offset, p->reach - 1, bound);
     if (needed < t->min_bytes) needed = t->min_bytes;
     if (needed < limit) limit = (uint32_t)needed;
-    return kerr_of_storage(replica_read(replica, offset, limit, bound, min_one, aborted_to, &p->slice));
+    err = read_local(t, p, offset, limit, bound, min_one);
+    if (err != OE_AGAIN || !t->on_loop) return kerr_of_storage(err);
+
+    give_up(t, p);
+    return KERR_NONE;
 }
 
 /* An error of the store or of a restore waits with the fetch. Clients ask again without a pause, and would
@@ -155,8 +200,11 @@ static void read_part(struct share_take *t, struct share_part *p, uint32_t limit
     file_unref(p->slice.file);
     p->slice = (struct log_slice){0};
     p->remote = false;
-    log_lock(log);
+    if (!lock_log(t, p)) return;
+
+    this_thread.hurries = t->on_loop;
     p->error = read_locked(t, p, limit, min_one);
+    this_thread.hurries = false;
     log_unlock(log);
 
     if (errors_wait(p) ? p->slice.len > 0 : p->error || p->slice.segment_ends) t->at_once = true;
@@ -171,13 +219,12 @@ static uint32_t limit_of(const struct share_take *t, int32_t readable, int32_t w
 
 /* If several share partitions are being loaded for a fetch, it gets the first that has records: the reference
  * answers when that is loaded, and there are clients whose tests count on it. */
-void share_take_look(struct share_take *t) {
-    struct loop *loop = t->request->net->loop;
+static void look(struct share_take *t) {
     int32_t readable = 0, which = 0;
     bool min_one = true, has_fresh = false;
     t->bytes = 0;
     t->at_once = t->loading = false;
-    uint32_t left = loop_leave(loop);
+
     for (int32_t i = 0; i < t->parts_n; i++) {
         look_where(t, &t->parts[i]);
         readable += t->parts[i].readable;
@@ -190,7 +237,27 @@ void share_take_look(struct share_take *t) {
         if (p->slice.len) min_one = false;
         has_fresh |= p->fresh && p->slice.len;
     }
-    loop_return(loop, left);
+}
+
+bool share_take_try_look(struct share_take *t) {
+    t->on_loop = true;
+    t->gave_up = false;
+    if (t->parts_n >= MANY_PARTS)
+        give_up(t, NULL);
+    else
+        look(t);
+    if (!t->gave_up) return true;
+
+    /* The job must meet the errors of reads again, or it would not act on them. */
+    share_take_drop(t);
+    for (int32_t i = 0; i < t->parts_n; i++)
+        if (t->parts[i].readable && !t->parts[i].restoring) t->parts[i].error = KERR_NONE;
+    return false;
+}
+
+void share_take_look(struct share_take *t) {
+    t->on_loop = t->gave_up = false;
+    look(t);
 }
 
 static bool all_failed(const struct share_take *t) {
@@ -228,12 +295,8 @@ static void skip_deleted(struct shared_partition *shared, int64_t log_start) {
 
 /* The log begins later than what would be read. */
 static void follow_log_start(struct share_part *p) {
-    struct log *log = p->shared->replica->log;
-    log_lock(log);
-    int64_t start = log_start_offset(log);
-    log_unlock(log);
     shared_lock(p->shared);
-    if (p->shared->state == SHARED_ACTIVE) skip_deleted(p->shared, start);
+    if (p->shared->state == SHARED_ACTIVE) skip_deleted(p->shared, p->log_start);
     shared_wake(p->shared);
     shared_unlock(p->shared);
     p->error = KERR_NONE;
@@ -255,7 +318,10 @@ static bool acquire_at(struct share_take *t, struct share_part *p, const struct 
         .aborted_n = (size_t)p->slice.aborted_count,
     };
     _Static_assert(sizeof(struct share_aborted) == sizeof(struct aborted_txn), "the same two fields");
-    if (b->n) share_history_pass(s, b->v[b->n - 1].last);
+    if (b->n && !share_history_pass(s, b->v[b->n - 1].last, t->on_loop)) {
+        give_up(t, p);
+        return false;
+    }
 
     bool same = true;
     shared_lock(s);
@@ -270,59 +336,94 @@ static bool acquire_at(struct share_take *t, struct share_part *p, const struct 
     return same;
 }
 
+/* OE_AGAIN: only a job may read them, or acquire them. */
 static int read_batches(struct share_take *t, const struct share_part *p, int32_t max,
                         struct share_batches *b) {
     shared_lock(p->shared);
     int64_t reach = share_partition_reach(p->shared->core, p->offset, max);
+    bool is_large = shared_is_large(p->shared);
     shared_unlock(p->shared);
-    return share_batches_read(&p->slice, reach, &t->request->arena, b);
+    if (t->on_loop && (is_large || p->slice.len > MANY_BYTES)) return OE_AGAIN;
+
+    this_thread.hurries = t->on_loop;
+    int err = share_batches_read(&p->slice, reach, &t->request->arena, b);
+    this_thread.hurries = false;
+
+    bool has_many = !err && b->n && b->v[b->n - 1].last - p->offset >= SHARED_MANY_OFFSETS;
+    return t->on_loop && has_many ? OE_AGAIN : err;
 }
 
-static void acquire(struct share_take *t, struct share_part *p, int32_t max, uint32_t limit, bool min_one,
-                    int64_t *count) {
+/* is_stale: what was read for the part must not be used. If the loop gives up, it has acquired nothing. */
+static void acquire(struct share_take *t, struct share_part *p, int32_t max, bool is_stale, int64_t *count) {
     struct share_batches b;
-    for (int tries = 0; tries < TRIES; tries++) {
-        if (tries) { /* another fetch was faster */
+    for (int tries = 0; tries < TRIES && !t->gave_up; tries++) {
+        if (tries || is_stale) { /* another fetch was faster, or the loop has given up here */
             look_where(t, p);
             if (!p->readable) return;
-            read_part(t, p, limit, min_one);
+            read_part(t, p, limit_of(t, t->acquiring.readable, t->acquiring.which),
+                      !t->acquiring.has_records);
         }
-        if (p->error || !p->slice.file) return;
+        if (t->gave_up || p->error || !p->slice.file) return;
+
         int err = read_batches(t, p, max, &b);
+        if (err == OE_AGAIN && t->on_loop) {
+            give_up(t, p);
+            return;
+        }
         if (err) {
             p->error = err == OE_LIMIT ? KERR_UNKNOWN_SERVER_ERROR : kerr_of_storage(err);
             return;
         }
         if (acquire_at(t, p, &b, max, count)) break;
     }
+
     p->has_records = p->acquired.n > 0;
     if (p->has_records)
         share_batches_cut(&b, &p->slice, p->acquired.at[0].first, p->acquired.at[p->acquired.n - 1].last,
                           &p->from, &p->len);
 }
 
-void share_take_acquire(struct share_take *t) {
-    struct loop *loop = t->request->net->loop;
-    uint32_t away = loop_leave(loop);
-    int64_t acquired = 0;
-    int32_t readable = 0, which = 0;
-    bool min_one = true;
-    for (int32_t i = 0; i < t->parts_n; i++) readable += t->parts[i].readable;
-    for (int32_t i = 0; i < t->parts_n; i++) {
-        struct share_part *p = &t->parts[i];
-        if (!p->readable) continue;
-        int64_t count = 0, left = t->max_records - acquired;
-        p->answered = true;
-        if (left > 0) acquire(t, p, (int32_t)left, limit_of(t, readable, which), min_one, &count);
-        if (p->error == KERR_OFFSET_OUT_OF_RANGE) follow_log_start(p);
-        acquired += count;
-        which++;
-        if (p->has_records) min_one = false;
-        if (p->has_records && p->remote)
-            remote_count_sent(p->shared->replica, p->slice.file, (uint32_t)p->slice.position + p->from,
-                              p->len);
+static void acquire_part(struct share_take *t, struct share_part *p, bool is_stale) {
+    int64_t count = 0, left = t->max_records - t->acquiring.records;
+    p->answered = true;
+    if (left > 0) acquire(t, p, (int32_t)left, is_stale, &count);
+    if (t->gave_up) {
+        ASSERT(!p->acquired.n);
+        return;
     }
-    loop_return(loop, away);
+
+    if (p->error == KERR_OFFSET_OUT_OF_RANGE) follow_log_start(p);
+    t->acquiring.records += count;
+    t->acquiring.which++;
+    t->acquiring.has_records |= p->has_records;
+    if (p->has_records && p->remote)
+        remote_count_sent(p->shared->replica, p->slice.file, (uint32_t)p->slice.position + p->from, p->len);
+}
+
+/* Ends early at the part at which the loop gives up. */
+static void acquire_rest(struct share_take *t) {
+    for (; t->acquiring.next < t->parts_n; t->acquiring.next++) {
+        struct share_part *p = &t->parts[t->acquiring.next];
+        if (p->readable) acquire_part(t, p, false);
+        if (t->gave_up) return;
+    }
+}
+
+bool share_take_try_acquire(struct share_take *t) {
+    ASSERT(!t->gave_up && !t->acquiring.next);
+    for (int32_t i = 0; i < t->parts_n; i++) t->acquiring.readable += t->parts[i].readable;
+
+    t->on_loop = true;
+    acquire_rest(t);
+    return !t->gave_up;
+}
+
+void share_take_acquire(struct share_take *t) {
+    ASSERT(t->gave_up && t->acquiring.next < t->parts_n);
+    t->on_loop = t->gave_up = false;
+
+    acquire_part(t, &t->parts[t->acquiring.next++], true);
+    acquire_rest(t);
 }
 
 /* ---- the end ---- */

@@ -23,6 +23,7 @@
 #include "node/server/network/fetch_wait.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
+#include "node/server/partitions/disk_jobs.h"
 #include "node/server/partitions/lookup.h"
 #include "node/server/share_fetch/share_persist.h"
 #include "node/server/share_fetch/share_sessions.h"
@@ -184,21 +185,43 @@ static void end_locks(struct shared_partition *p) {
     shared_unlock(p);
 }
 
-static void on_timer(struct timer *t) {
-    struct shared_partition *p = of_timer(t);
-    struct loop *loop = p->home->loop;
-    shared_lock(p);
-    p->armed = INT64_MAX; /* meanwhile a letter may set the timer again, which then takes another reference */
-    shared_unlock(p);
-    uint32_t left = loop_leave(loop); /* a lock may be that of very many records */
-    end_locks(p);
-    loop_return(loop, left);
+/* Home loop, once the locks that were due have ended. */
+static void finish_timer(struct shared_partition *p) {
     shared_lock(p);
     begin_background_work(p);
     bool drop = set_timer(p);
     shared_unlock(p);
     if (drop) shared_unref(p);
     shared_unref(p); /* the reference of the timer that has fired */
+}
+
+struct expiry {
+    struct disk_job job; /* first */
+    struct shared_partition *p;
+};
+
+static void expire_in_job(struct disk_job *j) { end_locks(((struct expiry *)j)->p); }
+
+static void on_expired(struct disk_job *j) {
+    finish_timer(((struct expiry *)j)->p);
+    free(j);
+}
+
+static void on_timer(struct timer *t) {
+    struct shared_partition *p = of_timer(t);
+    shared_lock(p);
+    p->armed = INT64_MAX; /* meanwhile a letter may set the timer again, which then takes another reference */
+    bool is_large = shared_is_large(p);
+    shared_unlock(p);
+
+    if (is_large) {
+        struct expiry *expiry = xmalloc(sizeof *expiry);
+        *expiry = (struct expiry){{.work = expire_in_job, .done = on_expired}, p};
+        disk_job_submit(p->shares->node, p->home->loop, &expiry->job, p->shares);
+    } else {
+        end_locks(p);
+        finish_timer(p);
+    }
 }
 
 static void on_mail(struct mail *m) {
@@ -322,21 +345,17 @@ struct shared_partition *shares_get(struct shares *s, struct kstr group, const s
     return p;
 }
 
-static int16_t check_leads(const struct net *home, struct replica *p, int32_t *leader_epoch) {
-    uint32_t left = loop_leave(home->loop);
-    log_lock(p->log);
-    int16_t error = replica_check_leader(p, -1);
-    *leader_epoch = p->leader_epoch;
-    log_unlock(p->log);
-    loop_return(home->loop, left);
-    return error;
-}
+/* If the metadata changed before p was in the table, shares_apply has not found it. */
+static bool still_leads(struct shared_partition *p, int16_t *error) {
+    struct image *image = node_image(p->shares->node);
+    const struct topic *topic = image_topic_by_id(image, &p->topic);
+    const struct partition *now = topic ? topic_partition(topic, p->index) : NULL;
 
-/* If the leader changed after the first check, shares_apply did not find p in the table. */
-static bool still_leads(struct shared_partition *p, const struct net *home, int16_t *error) {
-    int32_t leader_epoch;
-    *error = check_leads(home, p->replica, &leader_epoch);
-    if (!*error && leader_epoch != p->leader_epoch) *error = KERR_NOT_LEADER_OR_FOLLOWER;
+    /* A replica gets its epoch a moment before the image has it. */
+    if (!now) *error = KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    if (now && now->leader_epoch > p->leader_epoch) *error = KERR_NOT_LEADER_OR_FOLLOWER;
+    image_unref(image);
+
     if (*error) shared_remove(p, SHARED_FENCED, KERR_NONE);
     return !*error;
 }
@@ -377,9 +396,13 @@ struct shared_partition *shares_open(struct shares *s, struct net *home, struct 
 
     struct replica *replica = lookup_by_id(s->node, topic, index, error);
     if (!replica) return NULL;
+
     int32_t leader_epoch;
-    *error = check_leads(home, replica, &leader_epoch);
-    if (*error) return NULL;
+    if (replica_led_by(replica, &leader_epoch) != s->node->id) {
+        *error = KERR_NOT_LEADER_OR_FOLLOWER;
+        return NULL;
+    }
+
     struct shared_partition *made = make(s, home, group, topic, index, replica, leader_epoch);
     mutex_lock(&s->lock);
     p = hashmap_get(&s->table, made->key, made->key_len);
@@ -397,7 +420,7 @@ struct shared_partition *shares_open(struct shares *s, struct net *home, struct 
         free_shared(made);
         return p;
     }
-    if (!still_leads(made, home, error)) {
+    if (!still_leads(made, error)) {
         shared_unref(made);
         return NULL;
     }

@@ -3,9 +3,10 @@
  * coordinator, and has a timer for its locks, back-offs and dead letters. Source: SharePartitionManager,
  * SharePartitionCache, DefaultStatePersister.
  *
- * A share partition has a mutex. It is taken before a log's lock, and never together with the mutex of
- * another share partition. The timer runs on the network loop that opened the share partition. References are
- * counted: the table holds one, and so does each waiting fetch, each write under way and a running timer. */
+ * A share partition has a mutex. Loops take it, so it is never held while a log's lock is waited for, nor
+ * together with the mutex of another share partition. The timer runs on the network loop that opened the
+ * share partition. References are counted: the table holds one, and so does each waiting fetch, each write
+ * under way and a running timer. */
 #ifndef OTTLA_NODE_SERVER_SHARE_FETCH_SHARES_H
 #define OTTLA_NODE_SERVER_SHARE_FETCH_SHARES_H
 
@@ -36,6 +37,9 @@ enum shared_state {
     SHARED_FAILED, /* could not be loaded; out of the table, the next fetch tries again */
     SHARED_FENCED, /* this node no longer leads the partition, or the group is gone; out of the table */
 };
+
+/* A batch may have a million records, each with a state of its own. From so many on, a job works on them. */
+enum { SHARED_MANY_OFFSETS = 20000 };
 
 /* Wants to know when more records can be acquired. */
 struct share_waiter {
@@ -131,6 +135,10 @@ void shared_unref(struct shared_partition *p);
 
 void shared_lock(struct shared_partition *p);
 void shared_unlock(struct shared_partition *p);
+/* [locked] Has it so many offsets in flight that work on them could hold up a loop? */
+static inline bool shared_is_large(const struct shared_partition *p) {
+    return share_partition_in_flight(p->core) >= SHARED_MANY_OFFSETS;
+}
 /* [locked] Signals later changes; after the call, look once more. */
 void shared_wait(struct shared_partition *p, struct share_waiter *w);
 void shared_unwait(struct shared_partition *p, struct share_waiter *w);

@@ -1,6 +1,8 @@
-/* ShareFetch when the group's offset is outside of the log, and when the response does not fit into the
- * request's memory. */
+/* ShareFetch when the group's offset is outside of the log, when the log is busy, and when the response does
+ * not fit into the request's memory. */
 #include "../replica/world.h"
+
+#include <semaphore.h>
 
 #include "../coordinator/share/partition_view.h"
 #include "api/share_fetch.h"
@@ -72,16 +74,70 @@ static void start_at(int64_t offset) {
     assert_int_equal(share_partition_load(t.shared.core, offset, 0, NULL, 0), 0);
 }
 
+static void look(void) {
+    if (!share_take_try_look(&t.take)) share_take_look(&t.take);
+}
+
+static void acquire(void) {
+    if (!share_take_try_acquire(&t.take)) share_take_acquire(&t.take);
+}
+
+static void *hold_log(void *arg) {
+    sem_t *steps = arg;
+    log_lock(t.shared.replica->log);
+    sem_post(&steps[0]);
+    sem_wait(&steps[1]);
+    log_unlock(t.shared.replica->log);
+    return NULL;
+}
+
+/* Returns what the step returns while another thread has the log's lock. */
+static bool try_with_busy_log(bool (*step)(struct share_take *t)) {
+    sem_t steps[2];
+    struct thread holder;
+    for (int i = 0; i < 2; i++) sem_init(&steps[i], 0, 0);
+    assert_int_equal(thread_start(&holder, "holder", 1 << 20, hold_log, steps), 0);
+
+    sem_wait(&steps[0]);
+    bool is_done = step(&t.take);
+    sem_post(&steps[1]);
+    thread_join(&holder);
+    return is_done;
+}
+
+static void a_busy_log_is_left_to_a_job_of_its_directory(void **state) {
+    append_some(t.w, 1, 2);
+    start_at(0);
+    assert_false(try_with_busy_log(share_take_try_look));
+    assert_ptr_equal(t.take.lane, log_dir(t.shared.replica->log));
+    share_take_look(&t.take);
+    assert_true(share_take_is_enough(&t.take));
+
+    assert_false(try_with_busy_log(share_take_try_acquire));
+    assert_int_equal(share_partition_in_flight(t.shared.core), 0);
+    share_take_acquire(&t.take);
+    assert_int_equal(t.part.acquired.n, 1);
+    assert_int_equal(t.part.acquired.at[0].first, 0);
+}
+
+static void fresh_records_need_no_job(void **state) {
+    append_some(t.w, 1, 2);
+    start_at(0);
+    assert_true(share_take_try_look(&t.take));
+    assert_true(share_take_try_acquire(&t.take));
+    assert_int_equal(t.part.acquired.n, 1);
+}
+
 /* If it were answered at once, the client would send the next fetch at once. */
 static void beyond_the_logs_end_it_waits(void **state) {
     append_some(t.w, 1, 1);
     start_at(3);
-    share_take_look(&t.take);
+    look();
     assert_false(share_take_is_enough(&t.take));
     append_some(t.w, 1, 3);
-    share_take_look(&t.take);
+    look();
     assert_true(share_take_is_enough(&t.take));
-    share_take_acquire(&t.take);
+    acquire();
     assert_int_equal(t.part.acquired.at[0].first, 3);
 }
 
@@ -93,13 +149,13 @@ static void a_second_look_follows_the_logs_start(void **state) {
     struct share_acquired_list taken = {0};
     append_some(t.w, 1, 5);
     start_at(0);
-    share_take_look(&t.take);
+    look();
     assert_int_equal(share_partition_acquire(t.shared.core, &other, &t.settings.limits, 0, &taken), 1);
     free(taken.at);
     log_lock(t.shared.replica->log);
     assert_int_equal(log_delete_records(t.shared.replica->log, 4), 0);
     log_unlock(t.shared.replica->log);
-    share_take_acquire(&t.take);
+    acquire();
     assert_int_equal(t.part.error, 0);
     assert_int_equal(share_partition_start(t.shared.core), 4);
 }
@@ -110,8 +166,8 @@ static void an_answer_that_does_not_fit_holds_no_file(void **state) {
     struct share_fetch_response out;
     append_some(t.w, 1, 1);
     start_at(0);
-    share_take_look(&t.take);
-    share_take_acquire(&t.take);
+    look();
+    acquire();
     struct file *file = file_ref(t.part.slice.file);
     int refs = atomic_load(&file->refs);
     size_t n = t.part.acquired.n;
@@ -127,6 +183,8 @@ static void an_answer_that_does_not_fit_holds_no_file(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_busy_log_is_left_to_a_job_of_its_directory, begin, end),
+        cmocka_unit_test_setup_teardown(fresh_records_need_no_job, begin, end),
         cmocka_unit_test_setup_teardown(beyond_the_logs_end_it_waits, begin, end),
         cmocka_unit_test_setup_teardown(a_second_look_follows_the_logs_start, begin, end),
         cmocka_unit_test_setup_teardown(an_answer_that_does_not_fit_holds_no_file, begin, end),

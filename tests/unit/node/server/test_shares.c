@@ -3,7 +3,9 @@
 
 #include "node/coordinator/share/partition.h"
 #include "node/server/network/net.h"
+#include "node/server/network/request.h"
 #include "node/server/node.h"
+#include "node/server/partitions/disk_jobs.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/share_fetch/share_settings.h"
 
@@ -14,7 +16,8 @@ static struct {
     struct net home;
     struct shares *shares;
     void (*meanwhile)(void); /* called while a share partition is being opened */
-    bool away;               /* the thread has left its loop */
+    bool away;               /* a job runs */
+    bool is_large;           /* the share partitions are */
     int ended;               /* acknowledgements and locks */
     int rounds;              /* how many rounds of dead letters were started */
 } the;
@@ -24,24 +27,34 @@ static struct share_partition *create_meanwhile(void) {
     return share_partition_create();
 }
 
-static uint32_t leave_loop(struct loop *l) {
+static void run_disk_job(struct node *n, struct loop *reply_to, struct disk_job *j, const void *lane) {
     the.away = true;
-    return 0;
+    j->work(j);
+    the.away = false;
+    j->done(j);
 }
 
-static void return_to_loop(struct loop *l, uint32_t left) { the.away = false; }
+static void run_request_job(struct request *r, const void *lane, void (*work)(struct request *r),
+                            void (*then)(struct request *r)) {
+    the.away = true;
+    work(r);
+    the.away = false;
+    then(r);
+}
+
+static int32_t count_in_flight(const struct share_partition *p) { return the.is_large ? 1000000 : 1; }
 
 static int16_t acknowledge_away(struct share_partition *p, struct kstr member,
                                 const struct share_acknowledgement *a, size_t n, const struct share_limits *l,
                                 int64_t now_ms, struct share_write *w, const char **why) {
-    assert_true(the.away);
+    assert_int_equal(the.away, the.is_large);
     the.ended++;
     return KERR_INVALID_RECORD_STATE;
 }
 
 static void expire_away(struct share_partition *p, const struct share_limits *l, int64_t now_ms,
                         struct share_write *w) {
-    assert_true(the.away);
+    assert_int_equal(the.away, the.is_large);
     the.ended++;
     *w = (struct share_write){0};
 }
@@ -52,8 +65,9 @@ static void no_settings(struct node *n, const struct image *image, struct kstr g
 }
 
 #define share_settings_get no_settings
-#define loop_leave leave_loop
-#define loop_return return_to_loop
+#define disk_job_submit run_disk_job
+#define request_run_job run_request_job
+#define share_partition_in_flight count_in_flight
 #define share_partition_acknowledge acknowledge_away
 #define share_partition_expire expire_away
 #define share_partition_create create_meanwhile
@@ -120,7 +134,10 @@ static void a_group_without_members_rests(void **state) {
     assert_int_equal(the.shares->sets[SHARED_BY_GROUP].count + the.shares->sets[SHARED_BY_TOPIC].count, 0);
 }
 
-static void lead_elsewhere(void) { change_partition(the.w, 2, NULL, -1); }
+static void lead_elsewhere(void) {
+    change_partition(the.w, 2, NULL, -1);
+    the.node.image = the.w->image;
+}
 
 /* The share partition is not in the table yet when the metadata changes, so it must check again. */
 static void leadership_that_ends_meanwhile(void **state) {
@@ -134,19 +151,19 @@ static void finish(struct request *r) {
     the.ended++;
 }
 
-/* A batch may have a million records, each with a state of its own: others use the loop meanwhile. */
-static void acknowledgements_and_locks_end_off_the_loop(void **state) {
+static void acknowledge_and_end_locks(void) {
     int8_t accept = SHARE_ACCEPT;
     struct share_acknowledgement batch = {.types = &accept, .types_n = 1};
     struct request r = {.net = &the.home, .node = &the.node};
     struct share_acks acks = {.request = &r, .group = KSTR("g")};
+    r.state = &acks;
     arena_init(&r.arena, 1 << 16);
     assert_int_equal(open_for("g"), 0);
     struct shared_partition *p = shares_get(the.shares, KSTR("g"), &topic_id, 0);
     p->state = SHARED_ACTIVE;
     assert_true(share_acks_reserve(&acks, 1));
     share_acks_add(&acks, &topic_id, 0, &batch, 1);
-    share_acks_begin(&acks, finish);
+    share_acks_begin(&acks, NULL, finish);
     while (loop_deliver(the.w->control))
         ;
     assert_int_equal(the.ended, 2);
@@ -156,6 +173,17 @@ static void acknowledgements_and_locks_end_off_the_loop(void **state) {
     shared_unref(p);
     image_unref(r.image);
     arena_free(&r.arena);
+}
+
+static void few_records_need_no_job(void **state) {
+    the.is_large = false;
+    acknowledge_and_end_locks();
+}
+
+/* A batch may have a million records, each with a state of its own: others use the loop meanwhile. */
+static void many_records_are_left_to_jobs(void **state) {
+    the.is_large = true;
+    acknowledge_and_end_locks();
 }
 
 static void wanted_letters_do_not_wait_for_a_slow_check(void **state) {
@@ -177,7 +205,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_group_without_members_rests, begin, end_all),
         cmocka_unit_test_setup_teardown(leadership_that_ends_meanwhile, begin, end_all),
-        cmocka_unit_test_setup_teardown(acknowledgements_and_locks_end_off_the_loop, begin, end_all),
+        cmocka_unit_test_setup_teardown(few_records_need_no_job, begin, end_all),
+        cmocka_unit_test_setup_teardown(many_records_are_left_to_jobs, begin, end_all),
         cmocka_unit_test_setup_teardown(wanted_letters_do_not_wait_for_a_slow_check, begin, end_all),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
