@@ -44,9 +44,8 @@ PLANTED = {
         "src/node/storage/cleaner/clean_batch.c", "if (r->offset < offset_map_get(", "if (r->offset <= offset_map_get(", ""),
     "what a failed sync gave up is read from the cache": (
         "src/node/storage/recovery/recover_segments.c", "    if (!err && l->trust == TRUST_FLUSHED) file_forget(s->files->data);", "", "H"),
-    "a network loop writes without having left": (
-        "src/node/server/network/appender.c", "    uint32_t left = loop_leave(a->net->loop);", "", "Aborted",
-        "src/node/server/network/appender.c", "    loop_return(a->net->loop, left);", ""),
+    "a network loop writes without a job": (
+        "src/node/server/network/appender.c", "    submit_job(f);\n}", "    append_to_directory(&f->job);\n    submit_job(f);\n}", "Aborted"),
     "an append keeps its log's lock for the disk": (
         "src/node/server/network/appender.c", "    log_admit_readers(p->log);", "", "Aborted"),
     "a disk that has failed is trusted after a restart": (

@@ -2,15 +2,13 @@
  * takes the whole stack and reverses it. Only a push onto an empty stack writes to the eventfd, so a burst of
  * mail wakes the loop once.
  *
- * Other threads may take turns at a loop (base/io/relay.h). So all pending work is in the struct, not on a
- * thread's stack: events of the last epoll_wait(), mail that was taken, timers. After a callback, the thread
- * that has the loop by then continues with it. No thread asks for new events before the iteration is
- * complete. Otherwise timers and mail would starve while each event hands the loop over.
+ * Another thread may take a watched loop over during a shortcut (base/io/loop_watch.h). So all pending work is
+ * in the struct, not on a thread's stack: events of the last epoll_wait(), mail that was taken, timers.
  *
  * Descriptors that yield are in a second epoll, which is itself a descriptor of the first one. After it was
  * ready, each iteration takes YIELDING events from it, until it has fewer.
  *
- * A time limit on epoll_wait() makes the kernel start and cancel a timer in each call. So a shared loop that
+ * A time limit on epoll_wait() makes the kernel start and cancel a timer in each call. So a watched loop that
  * wakes often sets a timerfd, its alarm, and waits without a limit for as long as no timer is due before
  * that.
  *
@@ -32,10 +30,10 @@
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/loop_turns.h"
+#include "base/io/loop_watch.h"
 #include "base/io/process/descriptors.h"
-#include "base/io/relay.h"
 #include "base/io/sim/sim.h"
+#include "base/io/sim/sim_host.h"
 #include "base/io/sim/sim_net.h"
 #include "base/io/time_slice.h"
 #include "base/log.h"
@@ -44,16 +42,10 @@
 enum { EVENTS = 256, YIELDING = 32 };
 enum { OFTEN_WAITS = 16, OFTEN_MS = 64 }; /* so many waits within that time are worth the alarm */
 enum { MINUTE_MS = 60000 };
+enum { SIM_LATE_ONE_IN = 16, SIM_LATE_NS = 2 * 1000 * 1000 };
 
 _Static_assert(LOOP_READ == (int)EPOLLIN && LOOP_WRITE == (int)EPOLLOUT, "epoll's bits");
 _Static_assert(LOOP_HANGUP == ((int)EPOLLERR | (int)EPOLLHUP), "epoll's bits");
-
-/* A callback that has not returned yet; on its thread's stack. */
-struct callback {
-    struct callback *earlier;
-    uint64_t number;
-    struct mail *deferred; /* is posted when it returns */
-};
 
 struct loop {
     struct sim_poll *sim; /* NULL: the machine is real */
@@ -66,19 +58,19 @@ struct loop {
     int64_t alarm_at;     /* INT64_MAX: it is not set */
     int timed_waits;      /* with a limit, since timed_since */
     int64_t timed_since;
-    _Atomic int64_t now, wall; /* a thread that has left the loop may read them */
+    _Atomic int64_t now, wall; /* jobs may read them */
     struct epoll_event events[EVENTS + YIELDING];
     int event_count, event_at; /* events from the last epoll_wait, and the position among them */
     _Atomic(struct mail *) mailbox;
     struct mail *taken;                          /* taken from the mailbox, oldest first */
     struct shortcut *shortcuts, **last_shortcut; /* that have not begun */
-    struct relay relay;                          /* if `shared` */
-    bool shared;
-    bool is_before_mail; /* this iteration has not taken its mail yet */
-    bool is_end_due;     /* a callback has returned since `end` was last called */
-    struct callback *running;
-    uint64_t callbacks;
-    int64_t woke_ns, ended_ns; /* when the last iteration began and, if `shared`, ended */
+    struct shortcut *begun;                      /* the last one that has */
+    bool is_watched;
+    struct watched_loop watched;
+    struct thread_state thread_state; /* of the thread that called loop_run */
+    bool is_before_mail;              /* this iteration has not taken its mail yet */
+    bool is_end_due;                  /* a callback has returned since `end` was last called */
+    int64_t woke_ns, ended_ns;        /* when the last iteration began and, if it is watched, ended */
     _Atomic int64_t busy_ns;
     struct {
         _Atomic int64_t minute, ns;
@@ -134,7 +126,7 @@ struct loop *loop_create(void) {
 }
 
 void loop_destroy(struct loop *l) {
-    if (l->shared) relay_free(&l->relay);
+    if (l->is_watched) watched_loop_free(&l->watched);
     if (l->sim)
         sim_poll_destroy(l->sim);
     else {
@@ -265,7 +257,7 @@ static int wait_ms(struct loop *l) {
     const struct heap_node *n = heap_min(&l->timers);
     if (!n || l->alarm_at <= n->key) return -1;
 
-    int64_t left = n->key - (l->shared ? l->ended_ns / 1000000 : clock_mono_ms());
+    int64_t left = n->key - (l->is_watched ? l->ended_ns / 1000000 : clock_mono_ms());
     if (left <= 0) return 0;
     if (left > 3600000) return 3600000;
     return set_alarm(l, n->key, left) ? -1 : (int)left;
@@ -339,108 +331,87 @@ static bool read_mail(struct loop *l) {
     return true;
 }
 
-bool loop_has_shortcut(const struct loop *l) { return this_thread.relay == &l->relay; }
-
-void loop_take_shortcut(struct loop *l, struct shortcut *s) {
-    s->next = NULL;
-    *(l->shortcuts ? l->last_shortcut : &l->shortcuts) = s;
-    l->last_shortcut = &s->next;
-}
-
+/* False: the work was late, and another thread has the loop. */
 static bool run_shortcut(struct loop *l) {
-    struct shortcut *s = l->shortcuts;
-    if (!s) return false;
+    struct shortcut *s = l->begun = l->shortcuts;
     l->shortcuts = s->next;
+    l->is_end_due = true;
     if (!s->begin(s, l)) return true;
 
-    uint32_t left = loop_leave(l);
+    this_thread.own = NULL;
+    watched_loop_begin(&l->watched, s->limit_ns);
+    if (simulated() && !(sim_draw(sim_running) % SIM_LATE_ONE_IN)) sim_sleep_ns(s->limit_ns + SIM_LATE_NS);
     s->work(s);
-    loop_return(l, left);
+    if (!watched_loop_end(&l->watched)) {
+        this_thread.loop = NULL;
+        loop_post(l, &s->done);
+        return false;
+    }
+
+    this_thread.own = l->thread_state.own;
     s->done.deliver(&s->done);
     return true;
 }
 
-static bool has_work_left(const struct loop *l) {
-    return l->shortcuts || l->is_before_mail || l->taken || l->is_end_due;
-}
-
-static void call_end(struct loop *l) {
-    l->is_end_due = false;
-    if (l->end) l->end(l->end_arg);
-    if (has_work_left(l)) read_clocks(l); /* the loop has changed hands, perhaps after a long wait */
-}
-
 static void call_next(struct loop *l) {
-    if (run_shortcut(l) || handle_event(l) || fire_timer(l) || read_mail(l))
-        l->is_end_due = true;
-    else
-        call_end(l);
+    l->is_end_due = handle_event(l) || fire_timer(l) || read_mail(l);
+    if (!l->is_end_due && l->end) l->end(l->end_arg);
 }
 
-/* False: another thread continues with the loop. */
-static bool run_callback(struct loop *l, void (*call)(struct loop *l), bool first) {
-    struct callback own = {l->running, ++l->callbacks};
-    /* cppcheck-suppress autoVariables ; it leaves the list below */
-    l->running = &own;
-    call(l);
-
-    struct callback **at = &l->running;
-    while (*at != &own) at = &(*at)->earlier;
-    *at = own.earlier;
-    for (struct mail *m; (m = own.deferred);) {
-        own.deferred = m->next;
-        loop_post(l, m);
-    }
-
-    if (!l->shared || !atomic_load_explicit(&l->relay.wanted, memory_order_relaxed)) return true;
-    if (!relay_pass(&l->relay, first)) return false;
-
-    /* A thread that has lost the loop meanwhile may have gathered work for the end of the iteration. */
-    l->is_end_due = true;
-    return true;
-}
-
-/* Runs until the loop is stopped or another thread continues with it. */
-static void run(struct loop *l, bool first) {
+/* Runs until the loop is stopped, or another thread has it. */
+static void run(struct loop *l) {
     for (;;) {
-        while (has_work_left(l))
-            if (!run_callback(l, call_next, first)) return;
+        while (l->shortcuts || l->is_before_mail || l->taken || l->is_end_due) {
+            if (!l->shortcuts)
+                call_next(l);
+            else if (!run_shortcut(l))
+                return;
+        }
 
-        if (l->shared) measure_stall(l);
+        if (l->is_watched) measure_stall(l);
         if (atomic_load_explicit(&l->stopping, memory_order_relaxed)) break;
         wait_for_events(l);
     }
-    if (!first) relay_pass(&l->relay, false);
+    if (l->is_watched) watched_loop_note_stop(&l->watched);
 }
 
-static void begin_turns(struct loop *l) {
-    this_thread.relay = &l->relay;
+static void become_its_thread(struct loop *l) {
+    this_thread = l->thread_state;
+    this_thread.loop = l;
     time_slice_set(TIME_SLICE_SHORT);
 }
 
 void loop_run(struct loop *l) {
-    if (l->shared) begin_turns(l);
     l->woke_ns = clock_mono_ns();
-    run(l, true);
+    l->thread_state = this_thread;
+    if (l->is_watched) become_its_thread(l);
+    run(l);
 
-    if (l->shared) this_thread.relay = NULL;
-    if (l->shared) relay_end(&l->relay);
+    if (l->is_watched) {
+        watched_loop_serve_as_spare(&l->watched);
+        this_thread = l->thread_state;
+    }
     atomic_store(&l->stopping, false);
     loop_deliver(l);
 }
 
-/* ---- other threads ---- */
+/* ---- shortcuts ---- */
 
-static void wake_whoever(void *arg) { wake(arg); }
+static void take_over(struct watched_loop *w) {
+    struct loop *l = container_of(w, struct loop, watched);
+    become_its_thread(l);
+    read_clocks(l);
+    l->begun->late(l->begun);
+    run(l);
+}
 
-void loop_share(struct loop *l, struct relay_watch *watch, int (*help)(void *arg), void *arg) {
-    relay_init(&l->relay,
-               &(struct relay_ops){.help = help, .help_arg = arg, .wake = wake_whoever, .wake_arg = l},
-               watch);
-    l->shared = true;
+void loop_put_under_watch(struct loop *l, struct loop_watch *watch, const char *name, size_t stack) {
+    l->watched = (struct watched_loop){.name = name, .stack = stack, .take_over = take_over};
+    watched_loop_init(&l->watched, watch);
+    l->is_watched = true;
     if (l->sim) return;
 
-    /* The loop also works without an alarm. */
+    /* The loop also works without an alarm for its timers. */
     l->alarm.fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
     if (l->alarm.fd >= 0 && control(l, EPOLL_CTL_ADD, &l->alarm, EPOLLIN | EPOLLET)) {
         close(l->alarm.fd);
@@ -448,47 +419,15 @@ void loop_share(struct loop *l, struct relay_watch *watch, int (*help)(void *arg
     }
 }
 
-void loop_help(struct loop *l) {
-    begin_turns(l);
-
-    /* The thread that left the loop may have gathered work for the end of its iteration, so do that first. */
-    while (relay_join(&l->relay)) {
-        if (run_callback(l, call_end, false)) run(l, false);
-        if (atomic_load(&l->stopping)) break;
-    }
-    this_thread.relay = NULL;
+bool loop_is_current(const struct loop *l) {
+    return this_thread.loop == l && watched_loop_is_mine(&l->watched);
 }
 
-void loop_helped(struct loop *l) { relay_gone(&l->relay); }
-
-/* The last mail is delivered after the turns have ended. A thread that took over then would outlive the
- * loop. */
-uint32_t loop_leave(struct loop *l) { return this_thread.relay == &l->relay ? relay_leave(&l->relay) : 0; }
-
-void loop_return(struct loop *l, uint32_t left) {
-    if (left) relay_return(&l->relay, left);
-}
-
-uint32_t loop_hand_over_if(struct loop *l, bool is_long) {
-    if (!is_long) return 0;
-
-    uint32_t left = loop_leave(l);
-    relay_hand_over();
-    return left;
-}
-
-uint64_t loop_latest_callback(const struct loop *l) { return l->callbacks; }
-
-bool loop_defer(struct loop *l, uint64_t callback, struct mail *m) {
-    struct callback *c = l->running;
-    while (c && c->number >= callback) c = c->earlier;
-    if (!c) return false;
-
-    m->next = c->deferred;
-    c->deferred = m;
-    return true;
+void loop_take_shortcut(struct loop *l, struct shortcut *s) {
+    ASSERT(this_thread.loop == l && !this_thread.shortcut);
+    s->next = NULL;
+    *(l->shortcuts ? l->last_shortcut : &l->shortcuts) = s;
+    l->last_shortcut = &s->next;
 }
 
 bool loop_has_one_event(const struct loop *l) { return l->event_count == 1; }
-
-bool loop_is_shared(const struct loop *l) { return l->shared && relay_is_shared(&l->relay); }

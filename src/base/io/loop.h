@@ -7,12 +7,13 @@
 #define OTTLA_BASE_IO_LOOP_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "base/heap.h"
 
 struct loop;
-struct relay_watch;
+struct loop_watch;
 
 /* Embedded in the owner of a descriptor. `on_events` gets the bits LOOP_READ, LOOP_WRITE, LOOP_HANGUP. */
 enum { LOOP_READ = 1, LOOP_WRITE = 4, LOOP_HANGUP = 8 | 16 };
@@ -55,29 +56,22 @@ void loop_destroy(struct loop *l);
 /* Runs until loop_stop(). It may be called again afterwards. */
 void loop_run(struct loop *l);
 void loop_stop(struct loop *l);
-/* Is the loop running on the calling thread, and under a watch? Only then may it take the shortcut. */
-bool loop_has_shortcut(const struct loop *l);
-/* Does the work on the loop's thread as soon as the running callback has returned. */
+/* ---- loops that never wait for a disk ---- */
+/* Makes it such a loop, which a simulation enforces, and allows it shortcuts (base/io/loop_watch.h). Call this
+ * before it runs. A thread that takes it over has this name and stack, and the first one's `this_thread`. */
+void loop_put_under_watch(struct loop *l, struct loop_watch *watch, const char *name, size_t stack);
+/* Any thread: is such a loop running on this one? Within a shortcut that may change at any moment. */
+bool loop_is_current(const struct loop *l);
+/* If it is: does the work on this thread, as soon as the running callback has returned. */
 void loop_take_shortcut(struct loop *l, struct shortcut *s);
-/* ---- what may take long: base/io/relay.h has the rules ---- */
-/* Lets other threads take turns at the loop. Call this before it runs. `help` must start a thread that calls
- * loop_help. */
-void loop_share(struct loop *l, struct relay_watch *watch, int (*help)(void *arg), void *arg);
-/* Called on such a thread: runs the loop until this thread is no longer needed. Afterwards it may touch
- * nothing of the loop, except for a last call to loop_helped. */
-void loop_help(struct loop *l);
-void loop_helped(struct loop *l);
-/* The thread that runs the loop calls these around code that may take long; another thread may run the loop
- * in between. Pass what loop_leave returns to loop_return. Without loop_share they do nothing. */
-uint32_t loop_leave(struct loop *l);
-void loop_return(struct loop *l, uint32_t left);
-/* Any thread: the longest time for which a shared loop did not look at its descriptors, in nanoseconds. It
- * covers the last one to two minutes. */
+/* Any thread: the longest time for which it did not look at its descriptors, in nanoseconds. It covers the last
+ * one to two minutes. */
 int64_t loop_longest_stall_ns(const struct loop *l);
+/* Any thread: the time that it has spent in callbacks and shortcuts. */
+int64_t loop_busy_ns(const struct loop *l);
+
 /* Has the loop woken up for one event alone? */
 bool loop_has_one_event(const struct loop *l);
-/* Any thread: is a thread waiting in the middle of a callback, while another thread runs the loop? */
-bool loop_is_shared(const struct loop *l);
 
 /* Called at the end of each iteration, after the mail. */
 void loop_at_end(struct loop *l, void (*end)(void *arg), void *arg);

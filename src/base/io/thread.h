@@ -60,10 +60,9 @@ struct thread_state {
     uint8_t reserve_claim; /* base/io/fs/full_disk.h */
     unsigned lock_shard;   /* base/io/sharded_lock.h */
 
-    /* base/io/relay.h */
-    struct relay *relay; /* the relay of the loop at which the thread takes turns; NULL: none */
-    uint32_t left;       /* what relay_leave has returned; 0: it has not left that loop */
-    bool keeps_loop;     /* it expects the disk to be quicker than a handover */
+    /* base/io/loop_watch.h */
+    struct loop *loop; /* the watched loop that the thread runs; NULL: none */
+    uint32_t shortcut; /* that loop's `turns` while the thread is in a shortcut; 0: it is not */
 };
 extern _Thread_local struct thread_state this_thread;
 

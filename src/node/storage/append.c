@@ -161,7 +161,8 @@ int log_roll_at(struct log *l, int64_t base, int64_t now_ms) {
     char dir[LOG_PATH];
     log_path(l, dir);
     o->producers.end_offset = base;
-    bool released = log_release_state(l); /* readers use only the lists of transactions, and a snapshot does not */
+    bool released =
+        log_release_state(l); /* readers use only the lists of transactions, and a snapshot does not */
     err = producers_snapshot_begin(&o->producers, log_fs(l), dir, false);
     log_retake_state(l, released);
     if (err) return err;

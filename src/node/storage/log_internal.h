@@ -120,7 +120,7 @@ struct log_open {
     int64_t newest_since_ms;      /* since then; monotonic */
     struct checksums checksums;
     uint8_t checksums_loss; /* enum checksums_loss */
-    struct cond flushed; /* with the turn */
+    struct cond flushed;    /* with the turn */
     int flush_waiters;
     bool flushing, dir_unsynced, rolled;
     bool syncing_dir;      /* the flush that runs has cleared dir_unsynced */
@@ -143,9 +143,9 @@ enum written_source {
 };
 
 struct log {
-    struct mutex turn, state_lock; /* log_lock.h; "the lock" means both */
-    uint8_t hold;                  /* enum log_hold */
-    bool is_state_released;        /* by a writer that waits for the disk */
+    struct mutex turn, state_lock;            /* log_lock.h; "the lock" means both */
+    uint8_t hold;                             /* enum log_hold */
+    bool is_state_released;                   /* by a writer that waits for the disk */
     _Atomic bool is_turn_busy, is_state_busy; /* a loop has waited for the present holder in vain */
     _Atomic bool reader_needs_turn;
     int32_t partition;

@@ -101,7 +101,7 @@ static struct segment_files *files_of(struct log *l, struct segment *s) {
 static int open_file(struct log *l, struct segment *s, const char *suffix, unsigned flags, struct file **f) {
     char path[LOG_PATH];
     log_file_path(l, s->base, suffix, path);
-    int err = open_files_open(files_of(l, s), path, flags, f);
+    int err = open_files_open(files_of(l, s), path, flags | FS_NO_ATIME, f);
     if (err) return err;
     (*f)->disk = l->dir;
     (*f)->close_failed = logdir_close_failed;

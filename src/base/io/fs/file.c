@@ -24,7 +24,6 @@
 #include "base/io/fs/sync_tree.h"
 #include "base/io/process/descriptors.h"
 #include "base/io/process/shmem.h"
-#include "base/io/relay.h"
 #include "base/io/sim/sim.h"
 #include "base/io/thread.h"
 #include "base/log.h"
@@ -66,15 +65,6 @@ static ssize_t pread_cached(int fd, void *to, size_t n, int64_t at) {
     return k < 0 && errno == EOPNOTSUPP ? pread(fd, to, n, at) : k;
 }
 
-static ssize_t pread_waiting(int fd, void *to, size_t n, int64_t at) {
-    if (relay_waits_for_thread()) {
-        ssize_t k = pread_cached(fd, to, n, at);
-        if (k > 0) return k; /* Linux 5.9 and 5.10 may return 0 before the end of the file */
-        if (k < 0) relay_hand_over();
-    }
-    return pread(fd, to, n, at);
-}
-
 static bool real_is_cached(struct file *f, int64_t at, size_t n) {
     char byte;
     int64_t ends[] = {at, at + (int64_t)n - 1};
@@ -88,8 +78,8 @@ static bool real_is_cached(struct file *f, int64_t at, size_t n) {
 static int64_t real_pread(struct file *f, void *to, size_t n, int64_t at) {
     size_t done = 0;
     while (done < n) {
-        ssize_t k = (this_thread.hurries ? pread_cached : pread_waiting)(f->fd, (char *)to + done, n - done,
-                                                                         at + (int64_t)done);
+        ssize_t k = (this_thread.hurries ? pread_cached : pread)(f->fd, (char *)to + done, n - done,
+                                                                 at + (int64_t)done);
         if (k < 0 && errno == EINTR) continue;
         if (k < 0) return fs_error("reading", "a file");
         if (!k) break;
@@ -126,19 +116,16 @@ static int real_pwritev(struct file *f, struct iovec *iov, int count, int64_t at
 }
 
 static int real_datasync(struct file *f) {
-    relay_hand_over();
     return !files_are_ephemeral && fdatasync(f->fd) ? fs_error("fdatasync of", "a file") : 0;
 }
 
 static int real_truncate(struct file *f, int64_t size) {
-    relay_hand_over();
     while (ftruncate(f->fd, size))
         if (!got_room(f, 0)) return fs_error("truncating", "a file");
     return 0;
 }
 
 static int real_allocate(struct file *f, int64_t size) {
-    relay_hand_over();
     while ((errno = posix_fallocate(f->fd, 0, size))) {
         int e = errno;
         struct stat st;
@@ -165,7 +152,7 @@ static void *close_descriptor(void *fd) {
 static bool close_in_background(int fd) {
     enum { LARGE = 1 << 20, STACK = 64 << 10 };
     struct stat st;
-    if (!this_thread.relay || fstat(fd, &st) || st.st_nlink || st.st_size < LARGE) return false;
+    if (!this_thread.loop || fstat(fd, &st) || st.st_nlink || st.st_size < LARGE) return false;
     return !thread_start_detached("close", STACK, close_descriptor, (void *)(intptr_t)fd);
 }
 
@@ -178,7 +165,6 @@ static void real_close(struct file *f) {
 }
 
 static int real_sync_fs(struct file *f) {
-    relay_hand_over();
     return !files_are_ephemeral && syncfs(f->fd) ? fs_error("syncing", "a file system") : 0;
 }
 
@@ -252,49 +238,37 @@ static int open_cached(struct fs *fs, const char *path, int how) {
     return open_waiting(fs, path, how);
 }
 
-static int open_or_hand_over(struct fs *fs, const char *path, int how) {
-    if (relay_waits_for_thread() && !(how & (O_EXCL | O_TRUNC))) {
-        int fd = open_cached(fs, path, how & ~O_CREAT);
-        if (fd >= 0 || (errno == ENOENT && !(how & O_CREAT))) return fd;
-    }
-    relay_hand_over();
-    return open_waiting(fs, path, how);
-}
-
 static int real_open(struct fs *fs, const char *path, unsigned flags, struct file **f) {
     int how = O_CLOEXEC | (flags & FS_WRITE ? O_RDWR : O_RDONLY) | (flags & FS_CREATE ? O_CREAT : 0) |
               (flags & FS_EXCL ? O_EXCL : 0) | (flags & FS_TRUNC ? O_TRUNC : 0);
     int fd;
-    do fd = this_thread.hurries ? open_cached(fs, path, how) : open_or_hand_over(fs, path, how);
+    do fd = this_thread.hurries ? open_cached(fs, path, how) : open_waiting(fs, path, how);
     while (fd < 0 && got_room_for_name(path, true));
     if (fd < 0) return fs_error("opening", path);
 
     *f = real_file(fd, flags & FS_WRITE ? full_disk_keeper_of(path) : NULL);
+    if (flags & FS_NO_ATIME) fcntl(fd, F_SETFL, O_NOATIME); /* only the file's owner may */
     if (flags & FS_DIRECT && !fcntl(fd, F_SETFL, O_DIRECT)) (*f)->ops = &direct_file_ops;
     return 0;
 }
 
 static int real_rename(struct fs *fs, const char *from, const char *to) {
-    relay_hand_over();
     while (file_owner_rename(from, to, 0))
         if (!got_room_for_name(to, false)) return fs_error("renaming", from);
     return 0;
 }
 static int real_unlink(struct fs *fs, const char *path) {
-    relay_hand_over();
     while (file_owner_unlink(path)) /* a copy-on-write file system needs room even for this */
         if (!got_room_for_name(path, false)) return fs_error("deleting", path);
     return 0;
 }
 static int real_mkdir(struct fs *fs, const char *path) {
-    relay_hand_over();
     while (file_owner_mkdir(path, mode_for(fs, path, true)))
         if (!got_room_for_name(path, true)) return fs_error("making", path);
     return 0;
 }
 /* If the path is a link to a directory, removes only the link. */
 static int real_rmdir(struct fs *fs, const char *path) {
-    relay_hand_over();
     struct stat st;
     if (!file_owner_rmdir(path)) return 0;
     if (errno == ENOTDIR && !lstat(path, &st) && S_ISLNK(st.st_mode)) return real_unlink(fs, path);
@@ -302,7 +276,6 @@ static int real_rmdir(struct fs *fs, const char *path) {
 }
 
 static int with_dir(const char *path, int (*sync)(int fd)) {
-    relay_hand_over();
     if (files_are_ephemeral) return 0;
     int fd = file_owner_open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0);
     if (fd < 0) return fs_error("opening", path);
@@ -331,7 +304,6 @@ static int real_sync_all(struct fs *fs, const char *path) {
 
 static int real_list(struct fs *fs, const char *path, void (*each)(void *to, const struct fs_entry *e),
                      void *to) {
-    relay_hand_over();
     DIR *d = file_owner_opendir(path);
     if (!d) return fs_error("listing", path);
     for (struct dirent *e; (errno = 0, e = readdir(d));) {
@@ -375,7 +347,6 @@ static int real_lock(struct fs *fs, const char *path, struct file **lock) {
 }
 
 static int real_set_mtime(struct fs *fs, const char *path, int64_t ms) {
-    relay_hand_over();
     struct timespec t = {ms / 1000, ms % 1000 * 1000000};
     if (t.tv_nsec < 0) t.tv_nsec += 1000000000, t.tv_sec--;
     return file_owner_set_times(path, (struct timespec[]){{.tv_nsec = UTIME_OMIT}, t})

@@ -14,7 +14,6 @@
 #include <time.h>
 
 #include "base/assert.h"
-#include "base/io/relay.h"
 #include "base/io/sim/sim_core.h"
 #include "base/io/sim/sim_locks.h"
 #include "base/io/thread.h"
@@ -267,9 +266,9 @@ void sim_sleep_ns(int64_t ns) { sim_wait(NULL, sim_mono_ns() + (ns > 0 ? ns : 0)
 
 void sim_check_may_wait(const char *does) {
     const struct sim_task *t = simulated() ? sim_running->current : NULL;
-    bool holds_up_loop = t && this_thread.relay && !this_thread.left;
+    bool holds_up_loop = t && this_thread.loop && !this_thread.shortcut;
 
-    if (holds_up_loop) fprintf(stderr, "thread %s %s, and has not left its loop\n", t->name, does);
+    if (holds_up_loop) fprintf(stderr, "thread %s %s, and holds up its loop\n", t->name, does);
     ASSERT(!holds_up_loop);
 }
 
@@ -296,7 +295,6 @@ void sim_may_stall(void) {
     struct sim *s = sim_running;
     if (!s->current || random_below(&s->random, ONE_IN)) return;
 
-    relay_hand_over();
     sim_sleep_ns((int64_t)random_below(&s->random, LONGEST_NS));
 }
 

@@ -60,8 +60,8 @@ void sim_yield(void);
 /* The same, but only now and then. Call it where another thread could run in between. */
 void sim_may_yield(void);
 
-/* The running task does something that may have to wait for a disk. That fails the run if the task has a
- * shared loop, and has not left it (base/io/relay.h). */
+/* The running task does something that may have to wait for a disk. That fails the run if the task runs a
+ * watched loop, and is not in a shortcut (base/io/loop_watch.h). */
 void sim_check_may_wait(const char *does);
 
 /* The clocks of the running task's host. */

@@ -7,7 +7,6 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/hashmap.h"
-#include "base/io/relay.h"
 #include "base/io/sim/sim_locks.h"
 #include "base/io/sim/sim_node.h"
 #include "base/io/sim/sim_shmem.h"
@@ -52,11 +51,8 @@ static int64_t time_of(const struct sim_disk *d) {
     return d->machine.clock ? d->machine.clock(d->machine.arg) : d->now_ms;
 }
 
-/* Where the real disk's functions hand the loop over (base/io/fs/file.c). */
 static void need_disk(const struct sim_disk *d) {
-    if (!d->machine.takes) return;
-    sim_check_may_wait("waits for the disk");
-    relay_hand_over();
+    if (d->machine.takes) sim_check_may_wait("waits for the disk");
 }
 
 static void takes(const struct sim_disk *d, bool sync) {

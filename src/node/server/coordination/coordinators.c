@@ -589,18 +589,6 @@ static void *run(void *arg) {
     return NULL;
 }
 
-/* Keeps running while the thread waits for a disk. */
-static void *run_help(void *arg) {
-    struct coordinator_thread *t = arg;
-    loop_help(t->loop);
-    loop_helped(t->loop);
-    return NULL;
-}
-
-static int start_help(void *arg) {
-    return thread_start_detached("coord-help", COORDINATOR_STACK, run_help, arg);
-}
-
 static void start_threads(struct coordinators *c) {
     for (int i = 0; i < c->threads_n; i++) {
         char name[24] = "coordinator";
@@ -648,7 +636,7 @@ static void prepare_thread(struct coordinators *c, struct coordinator_thread *t,
     t->loop = loop_create();
     t->codec = codec_create();
     t->tune.deliver = on_tune;
-    loop_share(t->loop, c->node->network->relays, start_help, t);
+    loop_put_under_watch(t->loop, c->node->network->loop_watch, "coordinator", COORDINATOR_STACK);
 
     set_up_groups(t, config);
     set_up_transactions(t, config);

@@ -6,7 +6,7 @@
 #include "base/io/net/resolve.h"
 #include "base/io/process/machine.h"
 #include "base/io/process/supervisor.h"
-#include "base/io/relay.h"
+#include "base/io/loop_watch.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/security.h"
@@ -43,7 +43,7 @@ void node_create_loops(struct node *n) {
     struct network *net = n->network;
     bool has_controller_loop = listens_for_controllers(n->config);
 
-    net->relays = relay_watch_create();
+    net->loop_watch = loop_watch_create();
     net->nets_used = loops_wanted(n->config, machine_cores());
     net->nets_n = (net->nets_used > machine_cores() ? net->nets_used : machine_cores()) + has_controller_loop;
     net->nets = xcalloc((size_t)net->nets_n, sizeof(struct net *));

@@ -31,7 +31,7 @@
 #include "base/io/clock.h"
 #include "base/io/process/descriptors.h"
 #include "base/io/process/machine.h"
-#include "base/io/relay.h"
+#include "base/io/loop_watch.h"
 #include "base/io/worker.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -217,7 +217,7 @@ struct node *node_start(struct config *config, struct strbuf *error) {
 
     control_start(n->control);
     for (int i = 0; i < n->network->nets_n; i++) net_start(n->network->nets[i]);
-    relay_watch_start(n->network->relays);
+    loop_watch_start(n->network->loop_watch);
     recorder_begin(n->recorder);
 
     if (!n->is_broker) node_announce_ready(n);

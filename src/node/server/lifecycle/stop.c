@@ -7,7 +7,7 @@
 
 #include "base/io/clock.h"
 #include "base/io/fs/full_disk.h"
-#include "base/io/relay.h"
+#include "base/io/loop_watch.h"
 #include "base/io/worker.h"
 #include "client/security.h"
 #include "node/cluster/log/format.h"
@@ -84,7 +84,7 @@ static void destroy_active_parts(struct node *n) {
     repairer_stop(n->partitions->repairer); /* logs that are opened to be closed may still find damage */
 
     for (int i = 0; i < n->network->nets_n; i++) net_destroy(n->network->nets[i]);
-    relay_watch_destroy(n->network->relays);
+    loop_watch_destroy(n->network->loop_watch);
     free(n->network->nets);
     access_free(n->access);
     shares_destroy(n->shares);
@@ -204,7 +204,6 @@ void node_stop(struct node *n) {
     for (int i = 0; i < n->network->nets_n; i++) net_join(n->network->nets[i]);
     validator_stop(n->validator);
     dead_letters_stop(n->dead_letters);
-    relay_watch_stop(n->network->relays);
     acceptors_close(n->network->acceptors);
 
     stop_guard_take(g, STOP_CONTROL);
@@ -226,6 +225,7 @@ void node_stop(struct node *n) {
     recorder_stop(n->recorder);
 
     if (n->coordinators) coordinators_end(n->coordinators);
+    loop_watch_stop(n->network->loop_watch);
     shares_settle(n->shares);
     deliver_last_mail(n);
 

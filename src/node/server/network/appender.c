@@ -98,11 +98,14 @@ static struct append_task *append_to_one_replica(const struct flush *f, struct a
 static void append_to_directory(struct disk_job *job) {
     struct flush *f = (struct flush *)job;
     int64_t began_ns = f->is_timed ? clock_mono_ns() : 0;
+    void *before = this_thread.own;
+    this_thread.own = &(struct burst){.codec = f->codec}; /* a client gets no reserved descriptor */
 
     for (struct append_task *t = f->first; t; t = t->next)
         if (t->dir == f->dir && t->prepare) t->prepare(t, f->codec);
     for (struct append_task *t = f->first; t;) t = t->dir == f->dir ? append_to_one_replica(f, t) : t->next;
 
+    this_thread.own = before;
     if (f->is_timed) f->spent_ns += clock_mono_ns() - began_ns;
 }
 

@@ -9,7 +9,6 @@
  * In a simulation work takes no time, so connections move at random. */
 #include "node/server/network/balance.h"
 
-#include "base/io/loop_turns.h"
 #include "base/io/sim/sim_host.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/net.h"

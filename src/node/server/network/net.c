@@ -91,7 +91,6 @@ void burst_out_reset(struct burst *b) {
         writer_reset(&b->out);
 }
 
-/* One by one: the loop may be left in between, and another thread continues with the rest. */
 static bool deliver_settled(struct net *n) {
     if (!n->settling && atomic_load_explicit(&n->settled, memory_order_relaxed))
         n->settling = atomic_exchange(&n->settled, NULL);
@@ -115,8 +114,7 @@ void net_settled(struct net *n, struct mail *m) {
     m->next = atomic_load_explicit(&n->settled, memory_order_relaxed);
     while (!atomic_compare_exchange_weak(&n->settled, &m->next, m))
         ;
-    /* The thread's own burst ends soon, unless it is one that has lost the loop and waits. */
-    if (!this_thread.own || burst_here()->net != n || loop_is_shared(n->loop)) deliver_soon(n);
+    if (!loop_is_current(n->loop)) deliver_soon(n); /* otherwise its burst ends soon */
 }
 
 void net_burst_end(struct net *n) {
@@ -273,26 +271,12 @@ static void end_of_iteration(void *arg) {
     balance_count(n);
 }
 
-/* Takes over while another thread waits. */
-static void *run_help(void *arg) {
-    struct net *n = arg;
-    struct burst b;
-    burst_init(&b, n);
-    this_thread.own = &b;
-    sharded_lock_choose((unsigned)n->index);
-    loop_help(n->loop);
-    burst_free(&b);
-    loop_helped(n->loop);
-    return NULL;
-}
-
-static int start_help(void *arg) { return thread_start_detached("net-help", NET_STACK, run_help, arg); }
-
 struct net *net_create(struct node *node, int index) {
     struct net *n = xcalloc_lines(sizeof *n);
     n->loop = loop_create();
     n->node = node;
     n->index = index;
+    snprintf(n->name, sizeof n->name, "net-%d", index);
     n->idle_timer.on_due = on_idle_timer;
     n->retry_timer.on_due = on_retry_timer;
     n->pressure_timer.on_due = on_pressure_timer;
@@ -301,9 +285,9 @@ struct net *net_create(struct node *node, int index) {
     n->retry_last = &n->retry;
     n->retire.deliver = on_retire;
     n->settled_mail.deliver = on_settled;
-    burst_init(&n->first, n);
+    burst_init(&n->burst, n);
     loop_at_end(n->loop, end_of_iteration, n);
-    loop_share(n->loop, node->network->relays, start_help, n);
+    loop_put_under_watch(n->loop, node->network->loop_watch, n->name, NET_STACK);
     if (config_serves_metrics(node->config)) n->measures = measures_new(false);
     return n;
 }
@@ -318,7 +302,7 @@ static void close_connections(struct net *n) {
 
 static void *run(void *arg) {
     struct net *n = arg;
-    this_thread.own = &n->first;
+    this_thread.own = &n->burst;
     sharded_lock_choose((unsigned)n->index);
     loop_run(n->loop);
     close_connections(n);
@@ -326,9 +310,7 @@ static void *run(void *arg) {
 }
 
 void net_start(struct net *n) {
-    char name[16];
-    snprintf(name, sizeof name, "net-%d", n->index);
-    int err = thread_start(&n->thread, name, NET_STACK, run, n);
+    int err = thread_start(&n->thread, n->name, NET_STACK, run, n);
     ASSERT(err == 0);
 }
 
@@ -336,7 +318,7 @@ void net_stop(struct net *n) { loop_stop(n->loop); }
 void net_join(struct net *n) { thread_join(&n->thread); }
 
 bool net_settle(struct net *n) {
-    this_thread.own = &n->first;
+    this_thread.own = &n->burst;
     bool any = loop_deliver(n->loop);
     close_connections(n);
     net_burst_end(n);
@@ -352,7 +334,7 @@ void net_destroy(struct net *n) {
     }
     vec_free(&n->slots);
     vec_free(&n->free_slots);
-    burst_free(&n->first);
+    burst_free(&n->burst);
     codec_destroy(n->spare_codec);
     measures_free(n->measures);
     complaint_plans_free(n->plans);

@@ -1,7 +1,6 @@
 /* A network loop: it owns connections and runs their requests. There are several, all alike.
  *
- * A loop has a thread. Other threads take over while that one waits for a disk (base/io/relay.h). Each thread
- * works with a struct burst of its own. */
+ * A loop never waits for a disk: that is left to jobs (partitions/disk_jobs.h). */
 #ifndef OTTLA_NODE_SERVER_NETWORK_NET_H
 #define OTTLA_NODE_SERVER_NETWORK_NET_H
 
@@ -26,7 +25,7 @@ struct measures;
 
 enum { POOLED_BUFFERS = 8, POOLED_REQUESTS = 64 };
 
-/* The working state of a thread that runs a network loop. */
+/* The working state of a network loop. */
 struct burst {
     struct net *net;               /* NULL: it is a job's (request_run_job), which has only the codec */
     struct connection *connection; /* that is entered (connection_enter) */
@@ -38,7 +37,7 @@ struct burst {
     int64_t checks_until;          /* ns; server/validation. 0: nothing was checked in this burst */
 };
 
-/* Returns the burst of the calling thread, which runs a network loop or has left it. */
+/* Returns the burst of the loop that the calling thread runs, or of its request's job. */
 static inline struct burst *burst_here(void) { return this_thread.own; }
 
 struct net {
@@ -46,7 +45,8 @@ struct net {
     struct node *node;
     int index;
     struct thread thread;
-    struct burst first;        /* the burst that the loop's own thread and net_settle use */
+    char name[16]; /* of the thread */
+    struct burst burst;
     struct codec *spare_codec; /* for the next job of an appender; may be NULL */
     struct inbuf *spare[POOLED_BUFFERS];
     int spare_count;

@@ -14,8 +14,8 @@ struct exporter_watch;
 struct handler_table;
 struct hosts;
 struct image;
+struct loop_watch;
 struct net;
-struct relay_watch;
 struct stores_watch;
 struct workers;
 
@@ -28,7 +28,7 @@ struct network {
      * and no others, so that the quorum and heartbeats never wait behind a client. Otherwise it is the first
      * loop. */
     struct net *accept_net;
-    struct relay_watch *relays;        /* watches the relays of the loops */
+    struct loop_watch *loop_watch;     /* also for the loops of the coordinators */
     struct workers *readers;           /* for old records, which may have to come from the disk */
     struct workers *handshake_workers; /* for TLS handshakes and the steps of SASL */
     /* how this node connects to others (client/security.h); NULL: in the clear */

@@ -60,7 +60,7 @@ static void on_shortcut_done(struct mail *m) {
 void disk_job_submit_short(struct node *n, struct loop *loop, struct disk_job *j, struct logdir *dir,
                            int64_t cost_ns) {
     ASSERT(j->work && j->done && dir);
-    if (!loop_has_shortcut(loop)) {
+    if (!loop_is_current(loop)) {
         disk_job_submit(n, loop, j, dir);
         return;
     }

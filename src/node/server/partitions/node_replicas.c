@@ -10,7 +10,6 @@
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/id_list.h"
-#include "base/io/loop_turns.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/vec.h"
@@ -222,9 +221,7 @@ struct round {
     struct mail back;
     struct round_mail {
         struct mail mail;
-        struct loop *loop;
         struct round *round;
-        uint64_t callback; /* the one that has read the letter */
     } mails[];
 };
 
@@ -234,13 +231,8 @@ static void round_back(struct mail *m) {
     free(r);
 }
 
-/* Other threads may be in the middle of bursts. Only those that began before the letter was read count. */
 static void round_passed(struct mail *mail) {
-    struct round_mail *m = container_of(mail, struct round_mail, mail);
-    struct round *r = m->round;
-    if (!m->callback) m->callback = loop_latest_callback(m->loop);
-    if (loop_defer(m->loop, m->callback, mail)) return;
-
+    struct round *r = container_of(mail, struct round_mail, mail)->round;
     if (atomic_fetch_sub(&r->left, 1) == 1) loop_post(r->node->control->loop, &r->back);
 }
 
@@ -253,8 +245,7 @@ static void quiesce(void *arg, void (*then)(void *), void *then_arg) {
     r->arg = then_arg;
     r->back.deliver = round_back;
     for (int i = 0; i < n->network->nets_n; i++) {
-        r->mails[i] =
-            (struct round_mail){.mail.deliver = round_passed, .loop = n->network->nets[i]->loop, .round = r};
+        r->mails[i] = (struct round_mail){.mail.deliver = round_passed, .round = r};
         loop_post(n->network->nets[i]->loop, &r->mails[i].mail);
     }
 }

@@ -13,7 +13,6 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/relay.h"
 #include "base/mem.h"
 #include "base/vec.h"
 #include "node/storage/repair/damage_internal.h"
@@ -23,8 +22,7 @@ enum {
     AGE_MS = TRUST_MS / 4,  /* see log_age_writes */
     SPANS = 32,             /* readers at different places of one log; more of them only verify more often */
     LEAST_BYTES = 64 << 10, /* that are verified at once */
-    LONG_RUN_BYTES = 768 << 10, /* verifying them takes longer than handing a loop to another thread */
-    SUSPECT_BYTES = 4 << 20     /* after a suspect offset: more than readers fetch at once */
+    SUSPECT_BYTES = 4 << 20 /* after a suspect offset: more than readers fetch at once */
 };
 
 /* Whole batches and known damage. */
@@ -311,7 +309,6 @@ void log_verify_if_cached(struct log *l, int64_t offset, uint32_t max_bytes) {
     log_unlock(l);
 
     if (has_begun) {
-        if (r.until - r.span.from >= LONG_RUN_BYTES) relay_hand_over();
         this_thread.hurries = true;
         int err = read_run(&r);
         this_thread.hurries = false;

@@ -1,7 +1,7 @@
 /* A request that waits for its replicas ends once, whatever comes first. Node 1 leads, 2 follows. */
 #include "../replica/world.h"
 
-#include "base/io/relay.h"
+#include "base/io/loop_watch.h"
 #include "kafka/config/config.h"
 #include "node/server/network/net.h"
 #include "node/server/network/network.h"
@@ -28,7 +28,7 @@ static int begin(void **state) {
     catch_up(f->w);
     f->node.network = &f->network;
     f->node.config = config_load(NULL, NULL, 0, NULL, &why);
-    f->network.relays = relay_watch_create();
+    f->network.loop_watch = loop_watch_create();
     f->net = net_create(&f->node, 0);
     f->request = net_request_new(f->net);
     f->request->state = f;
@@ -42,7 +42,7 @@ static int end(void **state) {
     this_thread.own = NULL;
     net_request_free(f->net, f->request);
     net_destroy(f->net);
-    relay_watch_destroy(f->network.relays);
+    loop_watch_destroy(f->network.loop_watch);
     config_unref(f->node.config);
     teardown((void **)&f->w);
     free(f);

@@ -1,10 +1,10 @@
-/* Fetches wait on a loop, which another thread takes over while the loop's own thread waits for a disk. */
+/* Fetches wait on a loop, which another thread takes over if a shortcut waits for a disk. */
 #include "../replica/world.h"
 
 #include <semaphore.h>
 #include <unistd.h>
 
-#include "base/io/relay.h"
+#include "base/io/loop_watch.h"
 #include "kafka/config/config.h"
 #include "node/server/network/fetch_wait.h"
 #include "node/server/network/net.h"
@@ -20,11 +20,11 @@ struct fixture {
     struct net *net;
     struct replica *replica;
     struct mail mails[2];
+    struct shortcut shortcut;
     struct fetch_wait *wait;
     int looks;     /* that the next fetch needs */
     int refs_lost; /* by the replica while the wait ended */
-    bool told;     /* the loop, that it has something to do */
-    sem_t disk, had_disk, looked, passed;
+    sem_t taken_over, looked, passed;
 };
 
 static struct fixture *the;
@@ -37,15 +37,14 @@ static int begin(void **state) {
     f->replica = replica_at(f->w, 1);
     f->node.network = &f->network;
     f->node.config = config_load(NULL, NULL, 0, NULL, &why);
-    f->network.relays = relay_watch_create();
+    f->network.loop_watch = loop_watch_create();
     f->net = net_create(&f->node, 0);
-    sem_init(&f->disk, 0, 0);
-    sem_init(&f->had_disk, 0, 0);
+    sem_init(&f->taken_over, 0, 0);
     sem_init(&f->looked, 0, 0);
     sem_init(&f->passed, 0, 0);
     alarm(SECONDS);
     net_start(f->net);
-    relay_watch_start(f->network.relays);
+    loop_watch_start(f->network.loop_watch);
     *state = f;
     return 0;
 }
@@ -54,10 +53,10 @@ static int end(void **state) {
     struct fixture *f = *state;
     net_stop(f->net);
     net_join(f->net);
-    relay_watch_stop(f->network.relays);
+    loop_watch_stop(f->network.loop_watch);
     alarm(0);
     net_destroy(f->net);
-    relay_watch_destroy(f->network.relays);
+    loop_watch_destroy(f->network.loop_watch);
     config_unref(f->node.config);
     teardown((void **)&f->w);
     free(f);
@@ -91,62 +90,40 @@ static void begin_to_wait(struct fixture *f, int n) {
     f->wait = fetch_wait_begin(r, &f->replica, n, false, loop_now(f->net->loop) + FOR_EVER_MS, on_look);
 }
 
-static void wait_for_the_disk(struct mail *m) {
-    uint32_t left = loop_leave(the->net->loop);
-    await(&the->disk);
-    loop_return(the->net->loop, left);
-    sem_post(&the->had_disk);
+static void pass(struct mail *m) { sem_post(&the->passed); }
+static bool always(struct shortcut *s, struct loop *l) { return true; }
+static void do_nothing(struct mail *m) {}
+static void tell_taken_over(struct mail *m) { sem_post(&the->taken_over); }
+
+/* The mail comes in a later iteration, when the fetch has had its first look. */
+static void on_late(struct shortcut *s) {
+    the->mails[0].deliver = tell_taken_over;
+    loop_post(the->net->loop, &the->mails[0]);
 }
 
-/* Runs on the thread that has taken over. The first thread wants the loop back before this ends. */
-static void wake_a_fetch(struct mail *m) {
-    uint32_t left = loop_leave(the->net->loop);
-    sem_post(&the->disk);
-    await(&the->had_disk);
-    loop_return(the->net->loop, left);
-    begin_to_wait(the, 0);
-}
-
-static void a_woken_fetch_outlives_the_thread_that_woke_it(void **state) {
-    struct fixture *f = *state;
-    send(f, wait_for_the_disk, wake_a_fetch);
-    await(&f->looked); /* otherwise the alarm ends the test */
-}
-
-/* It has left the loop, and another thread has it. Who knows how long the disk will take now: the other one
- * must hear of the fetch. */
-static void wake_a_fetch_and_wait(struct mail *m) {
-    uint32_t left = loop_leave(the->net->loop);
-    await(&the->disk);
+/* Who knows how long the disk will take now: the loop's new thread must hear of the fetch. */
+static void wake_a_fetch_and_wait(struct shortcut *s) {
+    await(&the->taken_over);
     fetch_wait_signal(the->wait);
-    the->told = the->net->settled_posted;
-    sem_post(&the->had_disk);
-    await(&the->looked);
-    loop_return(the->net->loop, left);
-    sem_post(&the->passed);
+    await(&the->looked); /* otherwise the alarm ends the test */
 }
 
-static void hold_the_loop(struct mail *m) {
-    sem_post(&the->disk);
-    await(&the->had_disk);
-}
-
-static void begin_and_hold_the_loop(struct mail *m) {
+static void wait_and_take_a_shortcut(struct mail *m) {
     the->looks = 1;
     begin_to_wait(the, 0);
-    m->deliver = hold_the_loop; /* when it has looked */
-    loop_post(the->net->loop, m);
+    the->shortcut = (struct shortcut){
+        .begin = always, .work = wake_a_fetch_and_wait, .late = on_late, .done.deliver = pass, .limit_ns = 1};
+    loop_take_shortcut(the->net->loop, &the->shortcut);
 }
 
 static void a_woken_fetch_waits_for_no_other_disk(void **state) {
     struct fixture *f = *state;
-    send(f, wake_a_fetch_and_wait, begin_and_hold_the_loop);
+    send(f, wait_and_take_a_shortcut, do_nothing);
     await(&f->passed);
-    assert_true(f->told);
+    assert_int_equal(f->looks, 0);
 }
 
 static void wait_for_the_partition(struct mail *m) { begin_to_wait(the, 1); }
-static void pass(struct mail *m) { sem_post(&the->passed); }
 
 static void a_fetch_of_a_locked_log_holds_up_nobody(void **state) {
     struct fixture *f = *state;
@@ -167,7 +144,6 @@ static void a_replica_lives_until_the_fetch_is_answered(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_woken_fetch_outlives_the_thread_that_woke_it, begin, end),
         cmocka_unit_test_setup_teardown(a_woken_fetch_waits_for_no_other_disk, begin, end),
         cmocka_unit_test_setup_teardown(a_fetch_of_a_locked_log_holds_up_nobody, begin, end),
         cmocka_unit_test_setup_teardown(a_replica_lives_until_the_fetch_is_answered, begin, end),

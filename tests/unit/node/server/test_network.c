@@ -12,7 +12,7 @@
 #include "base/container_of.h"
 #include "base/io/net/connect.h"
 #include "base/io/net/socket.h"
-#include "base/io/relay.h"
+#include "base/io/loop_watch.h"
 #include "base/mem.h"
 #include "base/strbuf.h"
 #include "kafka/config/config.h"
@@ -69,7 +69,7 @@ static int begin(void **state) {
     f->node.config = config_load(NULL, settings, sizeof settings / sizeof *settings, NULL, &error);
     if (!f->node.config) fail_msg("%s", strbuf_str(&error));
     config_cell_init(&f->node.current, config_ref(f->node.config));
-    f->network.relays = relay_watch_create();
+    f->network.loop_watch = loop_watch_create();
     f->network.max_request_bytes = INT32_MAX;
     f->network.connections_max_idle_ms = -1;
     request_memory_init(&f->network.request_memory, 0, 0);
@@ -100,7 +100,7 @@ static int end(void **state) {
     acceptors_destroy(f->network.acceptors);
     net_destroy(f->nets[0]);
     net_destroy(f->nets[1]);
-    relay_watch_destroy(f->network.relays);
+    loop_watch_destroy(f->network.loop_watch);
     free(f->network.handlers);
     config_cell_free(&f->node.current);
     config_unref(f->node.config);

@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "base/io/sim/sim_disk.h"
 #include "deleting.h"
+#include "kafka/record/batch.h"
 #include "kafka/record/compress.h"
 #include "node/storage/directory/logdir_internal.h"
 #include "node/storage/log_internal.h"
@@ -439,20 +440,28 @@ static void sees_no_queued_batch(void *arg, bool sync) {
 
 static void a_write_admits_readers_and_is_published_afterwards(void **state) {
     struct env *e = *state;
-    uint8_t batch[200];
     for (int i = 0; i < 20; i++) append(e, 1);
+
+    struct batch_builder batch;
+    struct log_append_args args = {.leader_epoch = 1, .origin = APPEND_CLIENT, .now_ms = now};
+    struct batch_options options = BATCH_OPTIONS_NONE;
+    batch_builder_init(&batch, &options, 1000);
+    assert_int_equal(batch_builder_add(&batch, now, "k", 1, "v", 1), 0);
+    assert_int_equal(batch_builder_finish(&batch, e->codec, &args.bytes, &args.len), 0);
     log_lock(e->l);
     log_admit_readers(e->l);
-    QUEUE_ONE
+    assert_int_equal(log_append(e->l, &args, &(struct log_append_result){0}), 0);
 
     e->waits = 0;
-    sim_disk_in_machine(e->disk, &(struct sim_disk_machine){.takes = sees_no_queued_batch, .clock = clock_of, .arg = e});
+    sim_disk_in_machine(
+        e->disk, &(struct sim_disk_machine){.takes = sees_no_queued_batch, .clock = clock_of, .arg = e});
     assert_int_equal(log_write_queue(e->l, now), 0);
     sim_disk_in_machine(e->disk, &(struct sim_disk_machine){.clock = clock_of});
 
     assert_int_equal(e->waits, 1);
     assert_int_equal(log_end_offset(e->l), 21);
     log_unlock(e->l);
+    batch_builder_free(&batch);
 }
 
 static void needs_a_new_index_meanwhile(void *arg, bool sync) {

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/io/clock.h"
-#include "base/io/loop_turns.h"
 #include "base/mem.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
