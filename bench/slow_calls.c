@@ -112,8 +112,8 @@ static void wait_for_disk(const char *call, int fd, const char *path) {
     if (!next) next = (typeof(function) *)dlsym(RTLD_NEXT, #function);                                       \
     wait_for_disk(#function, fd, path);                                                                      \
     return next(__VA_ARGS__)
-#define ON_FILE(function, fd, ...) WAIT_AND_CALL(function, fd, NULL, fd __VA_OPT__(, ) __VA_ARGS__)
-#define ON_PATH(function, path, ...) WAIT_AND_CALL(function, AT_FDCWD, path, path __VA_OPT__(, ) __VA_ARGS__)
+#define ON_FILE(function, fd, ...) WAIT_AND_CALL(function, fd, NULL, fd, __VA_ARGS__)
+#define ON_PATH(function, path, ...) WAIT_AND_CALL(function, AT_FDCWD, path, path, __VA_ARGS__)
 #define ON_PATH_AT(function, fd, path, ...) WAIT_AND_CALL(function, fd, path, fd, path, __VA_ARGS__)
 
 ssize_t write(int fd, const void *bytes, size_t n) { ON_FILE(write, fd, bytes, n); }
@@ -142,18 +142,18 @@ int ftruncate64(int fd, off64_t size) { ON_FILE(ftruncate64, fd, size); }
 int fallocate64(int fd, int mode, off64_t at, off64_t n) { ON_FILE(fallocate64, fd, mode, at, n); }
 int posix_fallocate64(int fd, off64_t at, off64_t n) { ON_FILE(posix_fallocate64, fd, at, n); }
 
-int fsync(int fd) { ON_FILE(fsync, fd); }
-int fdatasync(int fd) { ON_FILE(fdatasync, fd); }
-int syncfs(int fd) { ON_FILE(syncfs, fd); }
+int fsync(int fd) { WAIT_AND_CALL(fsync, fd, NULL, fd); }
+int fdatasync(int fd) { WAIT_AND_CALL(fdatasync, fd, NULL, fd); }
+int syncfs(int fd) { WAIT_AND_CALL(syncfs, fd, NULL, fd); }
 int sync_file_range(int fd, off64_t at, off64_t n, unsigned flags) {
     ON_FILE(sync_file_range, fd, at, n, flags);
 }
 
 int mkdir(const char *path, mode_t mode) { ON_PATH(mkdir, path, mode); }
 int mkdirat(int fd, const char *path, mode_t mode) { ON_PATH_AT(mkdirat, fd, path, mode); }
-int rmdir(const char *path) { ON_PATH(rmdir, path); }
+int rmdir(const char *path) { WAIT_AND_CALL(rmdir, AT_FDCWD, path, path); }
 int link(const char *path, const char *to) { ON_PATH(link, path, to); }
-int unlink(const char *path) { ON_PATH(unlink, path); }
+int unlink(const char *path) { WAIT_AND_CALL(unlink, AT_FDCWD, path, path); }
 int unlinkat(int fd, const char *path, int flags) { ON_PATH_AT(unlinkat, fd, path, flags); }
 int rename(const char *path, const char *to) { ON_PATH(rename, path, to); }
 int renameat(int fd, const char *path, int to_fd, const char *to) {

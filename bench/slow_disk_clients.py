@@ -63,6 +63,7 @@ def tls_context(certificate: str) -> ssl.SSLContext:
 
 def connect(address: str, certificate: str | None) -> wire.Connection:
     """certificate: of the authority, or None without TLS."""
+    connection: wire.Connection
     if certificate:
         connection = certificates.Connection(address, tls_context(certificate), seconds=ANSWER_S)
     else:
@@ -77,7 +78,7 @@ def connect(address: str, certificate: str | None) -> wire.Connection:
 class Client:
     """Sends a request whenever it is due, without waiting for earlier answers, and times each."""
 
-    def __init__(self, connection: wire.Connection, request: Request | None) -> None:
+    def __init__(self, connection: wire.Connection, request: Request) -> None:
         self.connection, self.request = connection, request
         self.unanswered: collections.deque[float] = collections.deque()
         self.sent: list[float] = []
@@ -108,13 +109,16 @@ class Consumer(Client):
     """Times the records of `producer` in the first partition of `offsets`, and also reads the other partitions."""
 
     def __init__(self, connection: wire.Connection, producer: Client, offsets: dict[int, int]) -> None:
-        super().__init__(connection, None)
         self.producer, self.offsets, self.timed_partition = producer, dict(offsets), next(iter(offsets))
+        super().__init__(connection, self.next_fetch())
         self.send()
 
-    def send(self) -> None:
+    def next_fetch(self) -> Request:
         partitions = [{"partition": index, "fetchOffset": offset, "partitionMaxBytes": 1 << 20} for index, offset in self.offsets.items()]
-        self.request = encode("Fetch", 4, replicaId=-1, maxWaitMs=500, minBytes=1, topics=[{"topic": TOPIC, "partitions": partitions}])
+        return encode("Fetch", 4, replicaId=-1, maxWaitMs=500, minBytes=1, topics=[{"topic": TOPIC, "partitions": partitions}])
+
+    def send(self) -> None:
+        self.request = self.next_fetch()
         self.connection.send_raw(self.request.frame)
 
     def receive(self) -> None:
