@@ -2,7 +2,9 @@
 
 import argparse
 import contextlib
+import itertools
 import json
+import math
 import os
 import shutil
 import signal
@@ -16,19 +18,23 @@ from lib import bound, certificates
 from lib.broker import ottla_binary, reference
 from lib.case import check, equal, run, wait_for
 from page_cache import fill_page_cache
+from slow_calls import SlowFolder
 from three_nodes import REPLICAS, TOPIC, Cluster, Result, Sample, usage_between
 
 RECORD_BYTES = 1024
 BACKLOG, BACKLOG_PARTITIONS = "backlog", 6
 BEHIND_MAX_S = 3  # a rate at which the groups fall so far behind is given up
 RECOVERY_S = 1800  # the longest that a node may take to be in sync again
+SLOW_CALL_MS, STALL_S = 2, 0.2
 
 
 class Load:
-    """A cluster, and the program bench/traffic as its clients."""
+    """A cluster, and the program bench/traffic as its clients. disks: one for each node, or none if they are not to be slow."""
 
-    def __init__(self, cluster: Cluster, authority: certificates.Authority, partitions: int, options: argparse.Namespace):
+    def __init__(self, cluster: Cluster, authority: certificates.Authority, partitions: int, options: argparse.Namespace, disks: list[SlowFolder]):
         self.cluster, self.partitions, self.options = cluster, partitions, options
+        self.disks, self.stalling_disks = disks, itertools.cycle(disks)
+        self.restart_stalls()
         tls = ["security.protocol=SSL", "ssl.truststore.type=PEM", f"ssl.truststore.location={authority.certificate}"]
         self.access = ["-p", str(cluster[1].port), *(word for setting in tls for word in ("-X", setting))]
 
@@ -76,25 +82,48 @@ class Load:
         began, highest = time.monotonic(), 0.0
         commands = ["skew"] * 2 + ["flood"] * 10
         while commands or time.monotonic() - began < self.options.warm_up:
-            round_began = time.monotonic()
-            self.ask(f"{commands.pop(0) if commands else 'flood'} {records_per_round}")
-            highest = max(highest, records_per_round / (time.monotonic() - round_began))
-        return highest
+            highest = max(highest, self.write_unpaced(commands.pop(0) if commands else "flood", records_per_round))
+        if not self.disks:
+            return highest
+
+        self.slow_down_disks()
+        return self.write_unpaced("flood", min(records_per_round, round(highest)))
+
+    def write_unpaced(self, command: str, records: int) -> float:
+        """Returns the rate."""
+        began = time.monotonic()
+        self.ask(f"{command} {records}")
+        return records / (time.monotonic() - began)
+
+    def slow_down_disks(self) -> None:
+        for disk in self.disks:
+            disk.set_delay(SLOW_CALL_MS)
 
     # ---- one rate ----
 
-    def keep_up_for(self, seconds: float) -> None:
-        end = time.monotonic() + seconds
-        while (left := end - time.monotonic()) > 0 and self.ask("status")["behind_s"] < BEHIND_MAX_S:
-            time.sleep(min(left, 0.5))
+    def restart_stalls(self) -> None:
+        """Stalls go by measured time, so each rate gets as many if it begins with this."""
+        self.until_stall_s = self.options.stall_every * 2 / 3 if self.disks else math.inf
+
+    def keep_up_for(self, seconds: float) -> Result:
+        """Ends early if the groups fall too far behind."""
+        stalls, now = 0, time.monotonic()
+        end, next_stall = now + seconds, now + self.until_stall_s
+        while (now := time.monotonic()) < end and self.ask("status")["behind_s"] < BEHIND_MAX_S:
+            if now >= next_stall:
+                next(self.stalling_disks).stall(STALL_S)
+                stalls, next_stall = stalls + 1, next_stall + self.options.stall_every
+            time.sleep(max(0, min(end - now, next_stall - now, 0.5)))
+
+        self.until_stall_s = next_stall - now
+        return {"stalls": stalls, "fell_behind": now < end}
 
     def measure(self, rate: int) -> Result:
         if self.options.fill_cache:
             fill_page_cache(self.cluster.folder)
         begin, began = Sample(self.cluster, self.clients.pid, self.partitions), time.monotonic()
         self.ask(f"rate {rate}")
-        self.keep_up_for(self.options.seconds)
-        figures = self.ask("stop")
+        figures = self.keep_up_for(self.options.seconds) | self.ask("stop")
         seconds, end = time.monotonic() - began, Sample(self.cluster, self.clients.pid, self.partitions)
 
         rolled = sum(len(set(end.segments[folder]) - set(bases)) for folder, bases in begin.segments.items())
@@ -104,8 +133,9 @@ class Load:
     def measure_during(self, rate: int, disturb: Callable[[], Result]) -> Result:
         began = time.monotonic()
         self.ask(f"rate {rate}")
-        figures = disturb()
-        return {"rate": rate, **figures, **self.ask("stop"), "seconds": round(time.monotonic() - began, 1)}
+        figures = disturb() | self.ask("stop")
+        del figures["consumed_histogram"]
+        return {"rate": rate, **figures, "seconds": round(time.monotonic() - began, 1)}
 
     # ---- disturbances ----
 
@@ -174,6 +204,9 @@ def running_load(system: str, partitions: int, options: argparse.Namespace, pref
         authority = certificates.Authority(folder)
         cluster = Cluster(system, authority, settings, options.before, options.heap)
         cluster.prefixes = {node.id: list(prefix) for node in cluster.all}
+        disks = [SlowFolder(node.data, options.build, folder) for node in cluster.all] if options.slow_disk else []
+        for node, disk in zip(cluster.all, disks):
+            cluster.prefixes[node.id] += disk.prefix
         if options.memory_mib:
             cluster.limit_memory(options.memory_mib, stack)
         if options.delay_ms:
@@ -181,5 +214,5 @@ def running_load(system: str, partitions: int, options: argparse.Namespace, pref
 
         with cluster:
             cluster.complete(seconds=300)
-            with contextlib.closing(Load(cluster, authority, partitions, options)) as load:
+            with contextlib.closing(Load(cluster, authority, partitions, options, disks)) as load:
                 yield load

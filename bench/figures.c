@@ -49,6 +49,17 @@ double histogram_ms(const struct histogram *h, double q) {
     return (double)h->largest / 1e6;
 }
 
+void histogram_print(const struct histogram *h) {
+    const char *separator = "";
+    putchar('[');
+    for (int i = 0; i < BUCKETS; i++) {
+        if (!h->buckets[i]) continue;
+        printf("%s[%.6f, %llu]", separator, (double)value_of(i) / 1e6, (unsigned long long)h->buckets[i]);
+        separator = ", ";
+    }
+    putchar(']');
+}
+
 static double seconds_of(clockid_t clock) {
     struct timespec t;
     return clock_gettime(clock, &t) ? -1 : (double)t.tv_sec + (double)t.tv_nsec / 1e9;

@@ -20,6 +20,9 @@ void histogram_add(struct histogram *h, int64_t ns);
  * there are none. */
 double histogram_ms(const struct histogram *h, double q);
 
+/* Prints the buckets that are not empty, as JSON: [[milliseconds, count], ...]. */
+void histogram_print(const struct histogram *h);
+
 /* Seconds of CPU time that all threads of a process have used; 0 for pid 0. If the process does not exist,
  * ends the program. */
 double process_cpu_s(int pid);

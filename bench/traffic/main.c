@@ -78,6 +78,8 @@ static void print_figures(const struct traffic *t, const struct schedule *schedu
            (long long)t->commits, own_cpu_s() - schedule->own_cpu_s);
     print_latencies("acknowledged_ms", &t->acknowledged_latency);
     print_latencies("consumed_ms", &t->consumed_latency);
+    printf(", \"consumed_histogram\": ");
+    histogram_print(&t->consumed_latency);
     puts("}");
 }
 
