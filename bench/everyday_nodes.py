@@ -12,7 +12,7 @@ import tempfile
 from collections.abc import Iterator
 from typing import Any
 
-from lib import bound, wire
+from lib import bound, certificates, wire
 from lib.broker import free_port, ottla_binary, reference
 from lib.case import Failure, run, wait_for
 
@@ -28,15 +28,20 @@ def figures_of(output: str) -> dict[str, float]:
 
 
 class Node:
-    """A broker that runs until `stack` is closed. name: ottla, kafka, floor, or the path of a build of ottla. joins: its controller."""
+    """A broker that runs until `stack` is closed. name: ottla, kafka, floor, or the path of a build of ottla. joins: its controller.
+    has_tls: bench/load uses a second listener, with TLS. parent: the folder for its files."""
 
-    def __init__(self, stack: contextlib.ExitStack, name: str, settings: dict[str, Any], joins: "Node | None" = None) -> None:
+    def __init__(self, stack: contextlib.ExitStack, name: str, settings: dict[str, Any], joins: "Node | None" = None, has_tls: bool = False,
+                 parent: str | None = None) -> None:
         self.stack, self.name = stack, name
-        self.folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="ottla-everyday."))
+        self.folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="ottla-everyday.", dir=parent))
         self.data = os.path.join(self.folder, "data")
         self.port: int = free_port()
         self.controller_port: int = joins.controller_port if joins else free_port()
         self.bootstrap = f"127.0.0.1:{self.port}"
+        self.load_access = f"-p {self.port}"
+        if has_tls:
+            settings = {**settings, **self.add_tls()}
         if joins:
             settings = {**settings, "node.id": 2, "process.roles": "broker", "listeners": f"PLAINTEXT://{self.bootstrap}"}
 
@@ -46,6 +51,17 @@ class Node:
         stack.callback(self.process.wait)
         stack.callback(self.process.kill)
         wait_for(lambda: self.is_ready(2 if joins else 1), f"{name} to start", 120)
+
+    def add_tls(self) -> dict[str, Any]:
+        """Returns the settings for that listener."""
+        authority, port = certificates.Authority(self.folder), free_port()
+        trust = shlex.quote(f"ssl.truststore.location={authority.certificate}")
+        self.load_access = f"-p {port} -X security.protocol=SSL -X ssl.truststore.type=PEM -X {trust}"
+
+        listeners = f"PLAINTEXT://{self.bootstrap},SSL://127.0.0.1:{port}"
+        return {"listeners": f"{listeners},CONTROLLER://127.0.0.1:{self.controller_port}", "advertised.listeners": listeners,
+                "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL",
+                **authority.settings(authority.sign("/CN=broker"))}
 
     def install(self, settings: dict[str, Any]) -> list[str]:
         """Creates the data directory, and returns the command that serves it."""
@@ -80,7 +96,7 @@ class Node:
         return answer
 
     def load_command(self, words: str) -> str:
-        return f"{shlex.quote(LOAD)} {words} -p {self.port} -P {self.process.pid}"
+        return f"{shlex.quote(LOAD)} {words} {self.load_access} -P {self.process.pid}"
 
     def ottla_command(self, words: str) -> str:
         return f"{shlex.quote(OTTLA)} {words} -b {self.bootstrap}"

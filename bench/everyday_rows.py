@@ -38,6 +38,7 @@ def json_events(count: int) -> str:
 class Row:
     without: tuple[str, ...] = ("floor",)  # the brokers that cannot take part
     settings: dict[str, Any] = {}
+    has_tls = False
     unit = "MiB"
 
     def __init__(self, node: Node, args: argparse.Namespace) -> None:
@@ -136,6 +137,7 @@ class Alone(Row):
 
 class Neighbour(Row):
     topic = ""  # for a neighbour that needs a new one in each round
+    figure = "p99_ms"
 
     def begin_round(self) -> str:
         """Returns the shell command that does the work, or makes the broker do it."""
@@ -158,7 +160,7 @@ class Neighbour(Row):
             fill_page_cache(self.node.folder)
         before = self.progress()
         with in_background(f"sleep 0.1; {command}"):  # the stream starts first
-            latency = self.stream("quiet")["p99_ms"]
+            latency = self.stream("quiet")[self.figure]
             work = self.progress() - before
 
         if work < self.least_work():
@@ -200,6 +202,22 @@ class OldReader(Neighbour):
 
     def progress(self) -> float:
         return self.node.io_mib("read_bytes")
+
+
+class TlsReaders(Neighbour):
+    """They read old records from the page cache again and again, so the broker's work is to verify and to encrypt them."""
+    has_tls = True
+
+    def __init__(self, figure: str, node: Node, args: argparse.Namespace) -> None:
+        super().__init__(node, args)
+        self.figure = figure
+
+    def prepare(self) -> None:
+        self.node.fill("old", self.scaled(1000))
+        self.node.write_out("old")
+
+    def begin_round(self) -> str:
+        return self.node.load_command(f"fetch -t old -n 4 -c 24 -l -d {LONG_S}")
 
 
 class BulkWriter(Neighbour):
@@ -370,6 +388,7 @@ ROWS = {
     "p99 unrelated computing": entry(Unrelated, "head -c 8M /dev/urandom | gzip | wc -c"),
     "p99 unrelated writes to the disk": entry(Unrelated, "dd if=/dev/zero of={file} bs=1M count=128 conv=fdatasync"),
     "p99 a reader of old data": entry(OldReader),
+    **{f"{figure} 24 readers of old data with TLS": entry(TlsReaders, f"{figure}_ms") for figure in ("p50", "p99")},
     "p99 a writer of 200 MiB/s": entry(BulkWriter),
     "p99 large gzip batches": entry(GzipWriter),
     "p99 first writes to 1,000 partitions": entry(FirstWriter),
