@@ -270,7 +270,7 @@ def only_long_batches_hand_the_loop_over() -> None:
 
 @case(seconds=200, needs=())
 def large_requests_are_answered_off_the_loop() -> None:
-    """They are above the sizes from which a request is decoded, handled and encoded while another thread has the loop."""
+    """They are above the sizes from which a request is decoded, handled and encoded by jobs."""
     count = 20_000
     with node() as (_broker, c):
         create(c, "t")
@@ -284,6 +284,10 @@ def large_requests_are_answered_off_the_loop() -> None:
         asked = [{"name": "t", "partitions": [{"partitionIndex": i, "timestamp": -1} for i in range(count)]}]
         partitions = c.call("ListOffsets", 5, replicaId=-1, topics=asked)["topics"][0]["partitions"]
         check([p["errorCode"] for p in partitions] == expected and partitions[0]["offset"] == 1, "ListOffsets differs")
+
+        resources = [{"resourceType": 2, "resourceName": name, "configurationKeys": None} for name in names]
+        results = c.call("DescribeConfigs", 4, resources=resources)["results"]
+        check([r["errorCode"] for r in results] == expected and results[0]["configs"], "DescribeConfigs differs")
 
 
 if __name__ == "__main__":

@@ -34,8 +34,8 @@ int16_t share_history_check(struct shared_partition *p, const struct share_state
  * zeros if the log is about to be cut. */
 struct share_log_mark share_history_mark_at(struct shared_partition *p, int64_t offset);
 /* Without locks. Moves the partition's mark past records that are about to be acquired. If the mark stays
- * before `last_offset`, the log may have changed since they were read, and they must not be. False: the caller
- * is a loop, and would have to wait for the log. */
+ * before `last_offset`, the log may have changed since they were read, and they must not be. False: the
+ * caller is a loop, and would have to wait for the log. */
 bool share_history_pass(struct shared_partition *p, int64_t last_offset, bool on_loop);
 
 #endif
