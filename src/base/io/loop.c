@@ -2,8 +2,8 @@
  * takes the whole stack and reverses it. Only a push onto an empty stack writes to the eventfd, so a burst of
  * mail wakes the loop once.
  *
- * Another thread may take a watched loop over during a shortcut (base/io/loop_watch.h). So all pending work is
- * in the struct, not on a thread's stack: events of the last epoll_wait(), mail that was taken, timers.
+ * Another thread may take a watched loop over during a shortcut (base/io/loop_watch.h). So all pending work
+ * is in the struct, not on a thread's stack: events of the last epoll_wait(), mail that was taken, timers.
  *
  * Descriptors that yield are in a second epoll, which is itself a descriptor of the first one. After it was
  * ready, each iteration takes YIELDING events from it, until it has fewer.
@@ -67,7 +67,7 @@ struct loop {
     struct shortcut *begun;                      /* the last one that has */
     bool is_watched;
     struct watched_loop watched;
-    struct thread_state thread_state; /* of the thread that called loop_run */
+    struct thread_state thread_state; /* as loop_run found it */
     bool is_before_mail;              /* this iteration has not taken its mail yet */
     bool is_end_due;                  /* a callback has returned since `end` was last called */
     int64_t woke_ns, ended_ns;        /* when the last iteration began and, if it is watched, ended */

@@ -57,15 +57,16 @@ void loop_destroy(struct loop *l);
 void loop_run(struct loop *l);
 void loop_stop(struct loop *l);
 /* ---- loops that never wait for a disk ---- */
-/* Makes it such a loop, which a simulation enforces, and allows it shortcuts (base/io/loop_watch.h). Call this
- * before it runs. A thread that takes it over has this name and stack, and the first one's `this_thread`. */
+/* Makes it such a loop, which a simulation enforces, and allows it shortcuts (base/io/loop_watch.h). Call
+ * this before it runs. A thread that takes it over has this name and stack, and the first one's
+ * `this_thread`. */
 void loop_put_under_watch(struct loop *l, struct loop_watch *watch, const char *name, size_t stack);
 /* Any thread: is such a loop running on this one? Within a shortcut that may change at any moment. */
 bool loop_is_current(const struct loop *l);
 /* If it is: does the work on this thread, as soon as the running callback has returned. */
 void loop_take_shortcut(struct loop *l, struct shortcut *s);
-/* Any thread: the longest time for which it did not look at its descriptors, in nanoseconds. It covers the last
- * one to two minutes. */
+/* Any thread: the longest time for which it did not look at its descriptors, in nanoseconds. It covers the
+ * last one to two minutes. */
 int64_t loop_longest_stall_ns(const struct loop *l);
 /* Any thread: the time that it has spent in callbacks and shortcuts. */
 int64_t loop_busy_ns(const struct loop *l);

@@ -41,7 +41,8 @@ static void set_alarm(struct watched_loop *w, int64_t at_ns) {
     /* Relative, because clock_mono_ns may be ahead of the kernel's clock. */
     int64_t in_ns = at_ns ? at_ns - clock_mono_ns() : 0;
     if (at_ns && in_ns < 1) in_ns = 1;
-    timerfd_settime(w->alarm_fd, 0, &(struct itimerspec){.it_value = {in_ns / SECOND_NS, in_ns % SECOND_NS}}, NULL);
+    timerfd_settime(w->alarm_fd, 0, &(struct itimerspec){.it_value = {in_ns / SECOND_NS, in_ns % SECOND_NS}},
+                    NULL);
 }
 
 /* ---- shortcuts ---- */

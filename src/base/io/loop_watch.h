@@ -29,7 +29,7 @@ void loop_watch_destroy(struct loop_watch *w);
 
 struct watched_loop {
     _Atomic uint32_t turns;      /* grows when a shortcut begins or ends, so it is odd within one */
-    _Atomic int64_t deadline_ns; /* of that shortcut */
+    _Atomic int64_t deadline_ns; /* when that shortcut is late */
     _Atomic int64_t alarm_ns;    /* changes with the lock; 0: it is not set */
     int64_t began_ns;            /* the last shortcut; belongs to the loop, like the next one */
     bool is_sparse;              /* it came long after the one before */
@@ -37,7 +37,7 @@ struct watched_loop {
     struct loop_watch *watch;
     struct watched_loop *next;
 
-    const char *name; /* of its threads */
+    const char *name; /* for its threads, like the stack */
     size_t stack;
     void (*take_over)(struct watched_loop *w); /* runs the loop until it stops, or is lost again */
 
@@ -62,8 +62,8 @@ static inline bool watched_loop_is_mine(const struct watched_loop *w) {
 
 /* The thread that has the loop has seen it stop. */
 void watched_loop_note_stop(struct watched_loop *w);
-/* The first thread, which has lost the loop or seen it stop. Returns when it has stopped, and all other threads
- * have ended. */
+/* The first thread, which has lost the loop or seen it stop. Returns when it has stopped, and all other
+ * threads have ended. */
 void watched_loop_serve_as_spare(struct watched_loop *w);
 
 #endif

@@ -1,4 +1,4 @@
-sources += files('node.c')
+sources += files('disk_jobs.c', 'node.c')
 subdir('control')
 subdir('coordination')
 subdir('handlers')

@@ -91,7 +91,7 @@ struct node {
     struct node_endpoint *endpoints;
     int endpoints_n;
     struct workers *workers;
-    struct workers *disk_workers; /* partitions/disk_jobs */
+    struct workers *disk_workers; /* server/disk_jobs */
     /* the active controller, or the node that is about to become it; -1: not known */
     _Atomic int32_t controller_id;
     /* The epoch of the current registration; -1: not registered yet. Control thread. */

@@ -9,8 +9,8 @@
  *     reader                                               log_lock_to_read … log_unlock
  *
  * Invariants, while the state is released:
- *  1. The log has its segments, offsets and epochs as between two appends. What a reader sees survives a kill:
- *     records are written and marked, and a new log start is saved.
+ *  1. The log has its segments, offsets and epochs as between two appends. What a reader sees survives a
+ *     kill: records are written and marked, and a new log start is saved.
  *  2. The writer changes nothing that a reader uses, and reads nothing that a reader changes.
  *  3. A reader without the turn changes no file and no list of segments. It may open and close files, except
  *     those of the active segment, move the high watermark, and note what it has verified or suspects. If it
@@ -48,8 +48,8 @@ bool log_turns_reader_away(struct log *l);
 
 /* ---- writers; [locked] ---- */
 
-/* Until log_unlock or log_exclude_readers, storage may release the state within the caller's calls. So readers
- * must be able to use whatever else the lock protects, such as a replica, at each of these calls. */
+/* Until log_unlock or log_exclude_readers, storage may release the state within the caller's calls. So
+ * readers must be able to use whatever else the lock protects, such as a replica, at each of these calls. */
 void log_admit_readers(struct log *l);
 /* Until log_unlock or log_admit_readers, the caller keeps the state while it waits for the disk. */
 void log_exclude_readers(struct log *l);

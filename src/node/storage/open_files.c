@@ -40,8 +40,8 @@ static bool is_opened_by_writer(const struct segment_files *f) {
     return l->is_state_released && (!l->open->count || f->base > log_active(l)->base);
 }
 
-/* With the cache's lock, and the state lock of the log of `opening`, unless that is NULL. False: some of it is in
- * use. */
+/* With the cache's lock, and the state lock of the log of `opening`, unless that is NULL. False: some of it
+ * is in use. */
 static bool close_one(struct open_files *c, struct segment_files *f, const struct segment_files *opening,
                       struct closing *x) {
     struct log *l = f->log;

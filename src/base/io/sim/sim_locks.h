@@ -7,8 +7,8 @@
 void sim_count_log_locks(int more);
 /* The running task does something that needs the disk. That fails the run if it holds such a lock. */
 void sim_check_no_log_lock(const char *does, const char *path);
-/* The running task has released a log's state. Now and then the disk keeps it for some milliseconds, so that readers
- * come in between. */
+/* The running task has released a log's state. Now and then the disk keeps it for some milliseconds, so that
+ * readers come in between. */
 void sim_may_stall(void);
 
 #endif

@@ -1,7 +1,7 @@
 /* Called by server/coordinators/coord_call (for handlers) and node_publish. Calls coord, which has the pure
  * state behind it, and replica and storage/log.
  *
- * Only a thread's own loop touches its coordinators. Their appends are jobs (partitions/disk_jobs.h), so if a
+ * Only a thread's own loop touches its coordinators. Their appends are jobs (server/disk_jobs.h), so if a
  * disk is slow, the partitions on other disks continue. */
 #include "node/server/coordination/coordinators.h"
 
@@ -43,7 +43,7 @@
 #include "node/server/node.h"
 #include "node/server/observe/clients/experience.h"
 #include "node/server/observe/events/event_log.h"
-#include "node/server/partitions/disk_jobs.h"
+#include "node/server/disk_jobs.h"
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/own_append.h"
 #include "node/server/partitions/partitions.h"

@@ -22,7 +22,7 @@ struct first_batch {
     void *owner;
     uint64_t guard;
     int err;           /* OE_INVALID: the producer's epoch is too old; or one of the log's */
-    bool needs_answer; /* of the coordinator */
+    bool needs_answer; /* the coordinator is asked about it */
     size_t n;
     uint8_t bytes[];
 };
@@ -42,8 +42,8 @@ void first_batches_init(struct first_batches *f, struct request *r, enum verific
  * log; or OE_NOMEM. */
 int first_batches_hold(struct first_batches *f, struct replica *p, const uint8_t *batch, size_t n,
                        void *owner, struct appender *tasks);
-/* Verifies all waiting batches, when their tasks are done. `verified` runs on the request's loop, perhaps from
- * within: it takes each batch's `err` or first_batches_error, and finally calls first_batches_free. */
+/* Verifies all waiting batches, when their tasks are done. `verified` runs on the request's loop, perhaps
+ * from within: it takes each batch's `err` or first_batches_error, and finally calls first_batches_free. */
 void first_batches_ask(struct first_batches *f, void (*verified)(struct first_batches *f));
 /* 0, or the coordinator's error. */
 int16_t first_batches_error(const struct first_batches *f, const struct first_batch *b);

@@ -38,7 +38,7 @@
 #include "node/server/network/peers.h"
 #include "node/server/network/error_map.h"
 #include "node/server/node.h"
-#include "node/server/partitions/disk_jobs.h"
+#include "node/server/disk_jobs.h"
 #include "node/server/partitions/own_append.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/directory/logdir_watch.h"

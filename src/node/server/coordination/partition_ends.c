@@ -20,7 +20,7 @@
 #include "node/server/network/error_map.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
-#include "node/server/partitions/disk_jobs.h"
+#include "node/server/disk_jobs.h"
 #include "node/server/partitions/lookup.h"
 #include "node/storage/log.h"
 

@@ -21,7 +21,7 @@
 #include "node/server/network/net.h"
 #include "node/server/network/security/access.h"
 #include "node/server/partitions/commit_wait.h"
-#include "node/server/partitions/disk_jobs.h"
+#include "node/server/disk_jobs.h"
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/lookup.h"
 #include "node/server/partitions/partitions.h"

@@ -1,6 +1,6 @@
-/* Produce. Each partition's batch is checked and becomes a task of its connection's appender. It is answered when
- * it is written (and on the disk, if flush.messages asks for it); with acks=all when the high
- * watermark has passed it. KafkaApis.handleProduceRequest, ReplicaManager.appendRecords, DelayedProduce.
+/* Produce. Each partition's batch is checked and becomes a task of its connection's appender. It is answered
+ * when it is written (and on the disk, if flush.messages asks for it); with acks=all when the high watermark
+ * has passed it. KafkaApis.handleProduceRequest, ReplicaManager.appendRecords, DelayedProduce.
  *
  * A request is finished when all its partitions are settled (server/partitions/commit_wait). Without
  * followers the high watermark passes as soon as the batch is written, so nothing waits. Otherwise the
@@ -582,8 +582,9 @@ static void on_barrier(struct append_task *t) {
     p->after_tasks(p);
 }
 
-/* Calls `then` when the tasks that were added so far are done, so that nothing else uses the request's memory.
- * No later request of the connection begins before this one has ended: it could overtake a batch that waits. */
+/* Calls `then` when the tasks that were added so far are done, so that nothing else uses the request's
+ * memory. No later request of the connection begins before this one has ended: it could overtake a batch that
+ * waits. */
 static void after_tasks(struct produce *p, void (*then)(struct produce *p)) {
     request_run_alone(p->request);
     p->after_tasks = then;

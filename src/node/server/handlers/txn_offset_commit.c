@@ -14,7 +14,7 @@
 #include "node/server/network/net.h"
 #include "node/server/network/security/access.h"
 #include "node/server/node.h"
-#include "node/server/partitions/disk_jobs.h"
+#include "node/server/disk_jobs.h"
 #include "node/server/partitions/lookup.h"
 #include "node/storage/log.h"
 

@@ -83,7 +83,7 @@
 #include "node/storage/directory/logdir.h"
 
 enum { WORKERS = 8, READERS = 8, SESSION_ITEMS = 1 << 20, SESSION_EVICTION_MS = 120000 };
-/* Of each log directory. They start on demand, and each waits for one call of a slow disk. */
+/* Threads for each log directory. They start on demand, and each waits for one call of a slow disk. */
 enum { DISK_WORKERS = 256 };
 
 /* Other selectors are classes that only a JVM has, and the configuration has warned of them. */

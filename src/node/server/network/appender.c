@@ -12,7 +12,7 @@
 #include "node/server/network/connection.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
-#include "node/server/partitions/disk_jobs.h"
+#include "node/server/disk_jobs.h"
 #include "node/storage/directory/logdir_watch.h"
 #include "node/storage/journal/journal.h"
 #include "node/storage/log.h"
@@ -31,7 +31,7 @@ struct flush {
     struct connection *connection; /* may be NULL */
     struct append_task *first;
     struct codec *codec;
-    struct logdir *dir;   /* of the job that runs */
+    struct logdir *dir;   /* where the running job writes */
     int64_t queued_bytes; /* counted in that directory's queue, and as memory of requests */
     int64_t spent_ns;     /* in its jobs, if is_timed */
     bool is_timed;

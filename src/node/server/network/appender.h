@@ -1,4 +1,4 @@
-/* Gathers the batches of a connection's burst, and appends them in a job (partitions/disk_jobs.h), so that
+/* Gathers the batches of a connection's burst, and appends them in a job (server/disk_jobs.h), so that
  * batches for one partition are written together.
  *
  * The tasks of a flush share their requests' memory, so they run one after another: one job for each log
@@ -29,8 +29,8 @@ struct append_task {
     /* The batch is written, and the high watermark has moved as far as it may. err: 0, or the error of the
      * write. The owner asks the replica whether the batch may be acknowledged or must wait. */
     void (*written)(struct append_task *t, int err);
-    /* Called on the loop, in the order of the tasks, when all of them have run. It may free the task. NULL: the
-     * task must live until a later one is done. */
+    /* Called on the loop, in the order of the tasks, when all of them have run. It may free the task. NULL:
+     * the task must live until a later one is done. */
     void (*done)(struct append_task *t);
 
     /* private */
@@ -46,8 +46,8 @@ struct appender {
 
 /* Loop thread. Takes a reference to the task's replica. */
 void appender_add(struct appender *a, struct append_task *t);
-/* Loop thread. Empties the appender, and has its tasks run; none is done before this returns. c: the connection
- * whose buffer has the batches, or NULL. It pauses until connection_end_burst. */
+/* Loop thread. Empties the appender, and has its tasks run; none is done before this returns. c: the
+ * connection whose buffer has the batches, or NULL. It pauses until connection_end_burst. */
 void appender_flush(struct appender *a, struct net *n, struct connection *c);
 
 #endif

@@ -22,7 +22,7 @@
  * for a login and the first Metadata. Newcomers yield to the other connections of the loop, so a crowd that
  * comes back at once does not delay the clients that are already there.
  *
- * Writing to a log and sending from a file are jobs (partitions/disk_jobs.h). The connection pauses for one at
+ * Writing to a log and sending from a file are jobs (server/disk_jobs.h). The connection pauses for one at
  * a time: it is not read, and callbacks that come for it only leave a mark.
  *
  * A connection moves to another loop only while it has no request in flight, nothing to send and no timer.

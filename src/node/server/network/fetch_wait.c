@@ -3,8 +3,8 @@
  *     IDLE → SIGNALLED (its letter is on the way) → CHECKING → IDLE
  *                                                   CHECKING → SIGNALLED_AGAIN → CHECKING
  *
- * A signal during `check`, or while the wait is suspended for a job, only marks the wait. A wait is freed when
- * it has ended and is IDLE. */
+ * A signal during `check`, or while the wait is suspended for a job, only marks the wait. A wait is freed
+ * when it has ended and is IDLE. */
 #include "node/server/network/fetch_wait.h"
 
 #include <stdatomic.h>

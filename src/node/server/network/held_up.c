@@ -16,8 +16,8 @@ static bool needs_log(const struct request *r) {
            key == API_SHARE_ACKNOWLEDGE || key == API_LIST_OFFSETS || key == API_WRITE_TXN_MARKERS;
 }
 
-/* A connection that is paused waits for a job. Other requests may wait for a worker or a coordinator, but only
- * if they came before the hang was found. */
+/* A connection that is paused waits for a job. Other requests may wait for a worker or a coordinator, but
+ * only if they came before the hang was found. */
 static bool is_held_up(const struct connection *c, int64_t found_ms) {
     if (c->listener != API_BROKER || c->closing) return false;
     if (c->paused) return true;

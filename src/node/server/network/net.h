@@ -1,6 +1,6 @@
 /* A network loop: it owns connections and runs their requests. There are several, all alike.
  *
- * A loop never waits for a disk: that is left to jobs (partitions/disk_jobs.h). */
+ * A loop never waits for a disk: that is left to jobs (server/disk_jobs.h). */
 #ifndef OTTLA_NODE_SERVER_NETWORK_NET_H
 #define OTTLA_NODE_SERVER_NETWORK_NET_H
 
@@ -45,7 +45,7 @@ struct net {
     struct node *node;
     int index;
     struct thread thread;
-    char name[16]; /* of the thread */
+    char name[16]; /* its thread's */
     struct burst burst;
     struct codec *spare_codec; /* for the next job of an appender; may be NULL */
     struct inbuf *spare[POOLED_BUFFERS];

@@ -16,7 +16,7 @@
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
-#include "node/server/partitions/disk_jobs.h"
+#include "node/server/disk_jobs.h"
 
 enum { PIECE = 1 << 20, SMALL_SLICE = 8 << 10, GATHERED = 64 << 10 };
 enum { ENCRYPTED_ON_LOOP = 256 << 10, NS_PER_BYTE = 1 };

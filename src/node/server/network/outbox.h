@@ -3,7 +3,7 @@
  * One turn sends at most PIECE bytes of files, however fast the client reads, so that the loop's other
  * connections are served. Small slices of recent records are copied, so that they leave in one send() with
  * the bytes around them: sendfile() costs more than the copy, and makes a packet of each. With TLS, which
- * copies them anyway, so are larger ones. All other slices are sent by a job (partitions/disk_jobs.h), because
+ * copies them anyway, so are larger ones. All other slices are sent by a job (server/disk_jobs.h), because
  * they may have to come from the disk. It takes the shortcut unless the records are old (krecords.old), or
  * much has to be encrypted.
  *

@@ -25,7 +25,7 @@
 #include "node/server/node.h"
 #include "node/server/observe/clients/complaints.h"
 #include "node/server/observe/clients/experience.h"
-#include "node/server/partitions/disk_jobs.h"
+#include "node/server/disk_jobs.h"
 
 enum { KEPT_BACK = 64 << 10 }; /* bytes of the arena's limit that are reserved for request_alloc */
 

@@ -205,7 +205,7 @@ void request_reject(struct request *r, int16_t error, const char *message);
 void request_run_alone(struct request *r);
 /* Loop thread, after request_run_alone and outside of the handler: later requests may begin again. */
 void request_admit_others(struct request *r);
-/* Loop thread, for an API that is not API_PIPELINED. Runs work(r) as a job (partitions/disk_jobs.h), because
+/* Loop thread, for an API that is not API_PIPELINED. Runs work(r) as a job (server/disk_jobs.h), because
  * it may wait for a disk or takes long, and afterwards then(r) on the loop. Meanwhile the request belongs to
  * the job, and r->conn does not change. It needs references to its replicas (lookup_hold). `work` may use
  * burst_here()->codec, and must not finish the request. lane NULL: that of its API. */

@@ -34,7 +34,7 @@
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
-#include "node/server/partitions/disk_jobs.h"
+#include "node/server/disk_jobs.h"
 #include "node/server/share_fetch/shares_internal.h"
 #include "node/storage/log.h"
 

@@ -23,7 +23,7 @@
 #include "node/server/network/fetch_wait.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
-#include "node/server/partitions/disk_jobs.h"
+#include "node/server/disk_jobs.h"
 #include "node/server/partitions/lookup.h"
 #include "node/server/share_fetch/share_persist.h"
 #include "node/server/share_fetch/share_sessions.h"

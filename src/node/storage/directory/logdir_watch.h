@@ -1,4 +1,5 @@
-/* Whether the disk of a log directory answers, and how quickly. The owner probes it and judges. Any thread. */
+/* Whether the disk of a log directory answers, and how quickly. The owner probes it and judges. Any
+ * thread. */
 #ifndef OTTLA_NODE_STORAGE_LOGDIR_WATCH_H
 #define OTTLA_NODE_STORAGE_LOGDIR_WATCH_H
 

@@ -32,7 +32,7 @@ static int begin(void **state) {
     f->net = net_create(&f->node, 0);
     f->request = net_request_new(f->net);
     f->request->state = f;
-    this_thread.own = &f->net->first;
+    this_thread.own = &f->net->burst;
     *state = f;
     return 0;
 }

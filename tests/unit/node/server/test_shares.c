@@ -5,7 +5,7 @@
 #include "node/server/network/net.h"
 #include "node/server/network/request.h"
 #include "node/server/node.h"
-#include "node/server/partitions/disk_jobs.h"
+#include "node/server/disk_jobs.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/share_fetch/share_settings.h"
 

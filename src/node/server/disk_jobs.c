@@ -1,5 +1,5 @@
 /* See disk_jobs.h. Calls io/worker and io/loop; storage/directory knows whether a disk is quick. */
-#include "node/server/partitions/disk_jobs.h"
+#include "node/server/disk_jobs.h"
 
 #include "base/assert.h"
 #include "base/container_of.h"
