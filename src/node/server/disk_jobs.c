@@ -3,7 +3,6 @@
 
 #include "base/assert.h"
 #include "base/container_of.h"
-#include "node/server/network/network.h"
 #include "node/server/node.h"
 #include "node/storage/directory/logdir_watch.h"
 
@@ -25,7 +24,7 @@ void disk_job_submit(struct node *n, struct loop *reply_to, struct disk_job *j, 
         .work = run_on_worker, .reply_to = reply_to, .mail.deliver = on_worker_done, .lane = lane};
 
     if (n->disk_workers) {
-        workers_submit(j->only_reads ? n->network->readers : n->disk_workers, &j->job);
+        workers_submit(j->only_reads ? n->disk_readers : n->disk_workers, &j->job);
     } else { /* the node stops, and reads its last mail */
         j->work(j);
         loop_post(reply_to, &j->job.mail);

@@ -92,6 +92,7 @@ struct node {
     int endpoints_n;
     struct workers *workers;
     struct workers *disk_workers; /* server/disk_jobs */
+    struct workers *disk_readers; /* likewise, and for old records, which may have to come from the disk */
     /* the active controller, or the node that is about to become it; -1: not known */
     _Atomic int32_t controller_id;
     /* The epoch of the current registration; -1: not registered yet. Control thread. */

@@ -578,7 +578,7 @@ static void submit_read(struct fetch *f) {
                           .reply_to = r->net->loop,
                           .mail.deliver = on_worker_done,
                           .lane = f->read.cold};
-    workers_submit(r->node->network->readers, &f->job);
+    workers_submit(r->node->disk_readers, &f->job);
 }
 
 static void hand_to_worker(struct fetch *f) {

@@ -83,7 +83,7 @@ static void work(struct job *j) {
         if (!p) continue;
         if (log_dir(p->log) != j->lane) {
             j->lane = log_dir(p->log);
-            workers_submit(x->request->node->network->readers, j);
+            workers_submit(x->request->node->disk_readers, j);
             return;
         }
         o->error_code = search(x, p, &x->in->partitions[x->next], o);

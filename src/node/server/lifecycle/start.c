@@ -128,7 +128,7 @@ static void create_parts(struct node *n) {
 
     n->workers = workers_create(WORKERS);
     n->disk_workers = workers_create(DISK_WORKERS);
-    network->readers = workers_create(READERS);
+    n->disk_readers = workers_create(READERS);
     network->handshake_workers = workers_create_quiet(machine_cores());
 
     network->hosts = hosts_create(n->seed + 6);

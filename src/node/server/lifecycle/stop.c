@@ -65,7 +65,7 @@ static void destroy_active_parts(struct node *n) {
     remote_reader_stop(n->partitions->remote);
     if (n->disk_workers) workers_destroy(n->disk_workers);
     if (n->network->handshake_workers) workers_destroy(n->network->handshake_workers);
-    if (n->network->readers) workers_destroy(n->network->readers);
+    if (n->disk_readers) workers_destroy(n->disk_readers);
     if (n->workers) workers_destroy(n->workers);
 
     recorder_free(n->recorder);
@@ -234,9 +234,9 @@ void node_stop(struct node *n) {
     deliver_last_mail(n);
 
     workers_destroy(n->network->handshake_workers);
-    workers_destroy(n->network->readers);
+    workers_destroy(n->disk_readers);
     workers_destroy(n->workers);
-    n->network->handshake_workers = n->network->readers = n->workers = NULL;
+    n->network->handshake_workers = n->disk_readers = n->workers = NULL;
     deliver_last_mail(n);
 
     if (n->coordinators) coordinators_destroy(n->coordinators);

@@ -29,7 +29,6 @@ struct network {
      * loop. */
     struct net *accept_net;
     struct loop_watch *loop_watch;     /* also for the loops of the coordinators */
-    struct workers *readers;           /* for old records, which may have to come from the disk */
     struct workers *handshake_workers; /* for TLS handshakes and the steps of SASL */
     /* how this node connects to others (client/security.h); NULL: in the clear */
     struct client_security *to_brokers, *to_controllers;

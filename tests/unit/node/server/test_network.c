@@ -46,7 +46,7 @@ static void stop(struct mail *m) {
 /* One iteration of the loop. */
 static void step_loop(struct fixture *f, struct net *n) {
     f->running = n;
-    this_thread.own = &n->first;
+    this_thread.own = &n->burst;
     loop_post(n->loop, &f->stop);
     loop_run(n->loop);
 }

@@ -39,10 +39,10 @@ static void takes(void *arg, bool sync) {
     struct env *e = arg;
     if (!sync) return;
     e->waits++;
-    if (pthread_mutex_trylock(&e->l->lock.os))
+    if (pthread_mutex_trylock(&e->l->state_lock.os))
         e->locked++;
     else
-        pthread_mutex_unlock(&e->l->lock.os);
+        pthread_mutex_unlock(&e->l->state_lock.os);
 }
 
 static int64_t clock_of(void *arg) { return now; }
@@ -245,8 +245,8 @@ static void nothing_that_was_cut_off_comes_back(void **state) {
 
 static void appends_meanwhile(void *arg, bool sync) {
     struct env *e = arg;
-    if (!sync || e->waits || pthread_mutex_trylock(&e->l->lock.os)) return;
-    pthread_mutex_unlock(&e->l->lock.os);
+    if (!sync || e->waits || pthread_mutex_trylock(&e->l->turn.os)) return;
+    pthread_mutex_unlock(&e->l->turn.os);
     e->waits++;
     for (int i = 0; i < 20; i++) append(e, e->epoch);
 }
@@ -283,10 +283,10 @@ static void a_log_that_lost_an_epoch_is_flushed(void **state) {
 
 static void is_elected_meanwhile(void *arg, bool sync) {
     struct env *e = arg;
-    if (!sync || e->waits || pthread_mutex_trylock(&e->l->lock.os)) return;
+    if (!sync || e->waits || pthread_mutex_trylock(&e->l->turn.os)) return;
     e->waits++;
     assert_int_equal(log_assign_epoch(e->l, e->epoch), 0);
-    pthread_mutex_unlock(&e->l->lock.os);
+    pthread_mutex_unlock(&e->l->turn.os);
 }
 
 /* The node was elected twice, the second time during the flush that wrote the first epoch, and wrote no
