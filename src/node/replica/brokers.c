@@ -22,6 +22,7 @@ struct known_broker *brokers_get(struct brokers *b, int32_t id) {
     if (k) return k;
     k = xcalloc(1, sizeof *k);
     k->id = id;
+    mutex_init(&k->dirs_lock);
     atomic_init(&k->epoch, -1);
     atomic_init(&k->fetched_ms, -1);
     k->next = b->first;
@@ -31,15 +32,20 @@ struct known_broker *brokers_get(struct brokers *b, int32_t id) {
     return k;
 }
 
-bool brokers_have_dir(const struct known_broker *k, const struct uuid *dir) {
-    return broker_has_dir(&(struct broker){.dirs = k->dirs, .dirs_n = k->dirs_n}, dir);
+bool brokers_have_dir(struct known_broker *k, const struct uuid *dir) {
+    mutex_lock(&k->dirs_lock);
+    bool has = broker_has_dir(&(struct broker){.dirs = k->dirs, .dirs_n = k->dirs_n}, dir);
+    mutex_unlock(&k->dirs_lock);
+    return has;
 }
 
 static void take_dirs(struct known_broker *k, const struct broker *now) {
+    mutex_lock(&k->dirs_lock);
     free(k->dirs);
     k->dirs_n = now ? now->dirs_n : 0;
     k->dirs = k->dirs_n ? xcalloc((size_t)k->dirs_n, sizeof *k->dirs) : NULL;
     for (int32_t i = 0; i < k->dirs_n; i++) k->dirs[i] = now->dirs[i];
+    mutex_unlock(&k->dirs_lock);
 }
 
 void brokers_apply(struct brokers *b, const struct image *image, int64_t now_ms) {
@@ -58,6 +64,7 @@ void brokers_free(struct brokers *b) {
     for (struct known_broker *k = b->first, *next; k; k = next) {
         next = k->next;
         free(k->dirs);
+        mutex_destroy(&k->dirs_lock);
         free(k);
     }
     memset(b, 0, sizeof *b);

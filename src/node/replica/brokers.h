@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/io/thread.h"
+
 struct image;
 struct uuid;
 
@@ -24,9 +26,9 @@ struct known_broker {
     /* The number of partitions that this node leads, and whose ISR lacks the broker's replica. */
     _Atomic int32_t out_of_sync;
     _Atomic int64_t advanced_ms; /* when one of those last advanced, or first had the chance to; monotonic */
-    /* For the control thread only: */
-    bool tell;         /* a partition has just been counted in `missing`, so the `expect` callback is due */
-    struct uuid *dirs; /* its working log directories; none: it does not report them */
+    _Atomic bool tell; /* a partition has just been counted in `missing`, so the `expect` callback is due */
+    struct mutex dirs_lock; /* for the next two */
+    struct uuid *dirs;      /* its working log directories; none: it does not report them */
     int32_t dirs_n;
 };
 
@@ -39,12 +41,12 @@ struct brokers {
 };
 
 void brokers_free(struct brokers *b);
-/* Control thread: the entry of an id, which the metadata may not know yet. */
+/* The entry of an id, which the metadata may not know yet. Only the control thread may add one. */
 struct known_broker *brokers_get(struct brokers *b, int32_t id);
 /* Any thread: NULL if the broker has never been heard of. */
 struct known_broker *brokers_find(const struct brokers *b, int32_t id);
-/* Control thread: does this directory of the broker work, as far as is known? */
-bool brokers_have_dir(const struct known_broker *k, const struct uuid *dir);
+/* Any thread: does this directory of the broker work, as far as is known? */
+bool brokers_have_dir(struct known_broker *k, const struct uuid *dir);
 /* Control thread: registrations, fences or shutdowns have changed. */
 void brokers_apply(struct brokers *b, const struct image *image, int64_t now_ms);
 

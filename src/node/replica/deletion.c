@@ -10,7 +10,6 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "node/cluster/image/image.h"
 #include "node/replica/internal.h"
 #include "node/storage/log.h"
 #include "node/storage/directory/logdir.h"
@@ -91,8 +90,6 @@ void deletions_add(struct replicas *rs, struct replica *p, bool moved) {
     p->moved_away = moved; /* nobody looks at it before `deleted` is set */
     p->keeps_log = rs->deletions.keeps_logs;
     p->removed = true;
-    topic_unref(p->later);
-    p->later = NULL;
     log_give_up(p->log);
     if (log_lock_within(p->log, 0)) { /* the usual case: then waiters are notified at once */
         end(p);

@@ -26,8 +26,9 @@ struct replicas {
     int32_t node_id;
     struct replicas_ops ops;
     struct workers *workers;
-    struct brokers brokers; /* control thread */
-    struct isr *isr;        /* changes of ISRs that leaders want */
+    struct workers *disk_workers; /* control thread: for locked_work.h; NULL: the node stops */
+    struct brokers brokers;       /* control thread */
+    struct isr *isr;              /* changes of ISRs that leaders want */
     struct fetchers *fetchers;
     struct remote_reader *remote; /* NULL: tiered storage is off */
     struct pace sent, fetched;    /* rate limits for throttled replicas */
@@ -72,9 +73,6 @@ void laggards_free(struct replicas *rs);
 void deletions_add(struct replicas *rs, struct replica *p, bool moved);
 void deletions_begin(struct replicas *rs);
 void deletions_free(struct replicas *rs);
-
-/* Control thread: the log of p has been recovered. */
-void replicas_recovered(struct replicas *rs, struct replica *p);
 
 /* ---- role.c; with the log's lock held ---- */
 /* mirror NULL: the topic has no such key. True: the replica has become a mirror, or has stopped being one. */

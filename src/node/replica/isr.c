@@ -1,7 +1,10 @@
 /* Any thread may queue a change. The control thread gathers changes, sends them, and passes the answers to
  * the replicas. What could not be decided stays in `waiting` and is sent with the next request, RETRY_MS
  * later. If newer metadata has made a change pointless, that is noticed when the request is built or when its
- * answer comes. */
+ * answer comes.
+ *
+ * Both steps need the log's lock. If that is busy, a job does the step (locked_work.h), and the change is in
+ * no list meanwhile. */
 #include "node/replica/isr.h"
 
 #include <stdatomic.h>
@@ -19,18 +22,30 @@
 #include "kafka/wire/kerr.h"
 #include "node/replica/internal.h"
 #include "node/replica/leader.h"
+#include "node/replica/locked_work.h"
 #include "node/storage/log.h"
+#include "node/storage/log_lock.h"
 
 enum {
     RETRY_MS = 50,
     AT_MOST = 10000, /* partitions of a request */
-    HELD_MS = 5,     /* a log's lock, before its disk is thought to hang */
 };
 
 struct isr_change {
     struct isr_change *next;
     struct replica *replica; /* a reference */
+    /* These three name the change. Numbers begin again when the replica is elected again. */
     uint32_t number;
+    int32_t leader_epoch, partition_epoch;
+
+    /* The proposed ISR, from `propose` until it is in a request. Owned; NULL: there is none. */
+    int32_t *ids;
+    int64_t *epochs;
+    int32_t n;
+
+    /* While a job delivers the answer. */
+    struct isr_answer answer; /* its `isr` is in `ids` */
+    bool must_repeat;
 };
 
 struct isr {
@@ -45,11 +60,18 @@ struct isr {
     int32_t sent_n;
     struct arena arena; /* holds the request */
     struct alter_partition_request request;
-    bool held; /* a log's lock was not free: its change waits for the next request */
     bool stopped;
 };
 
+static void forget_proposal(struct isr_change *w) {
+    free(w->ids);
+    free(w->epochs);
+    w->ids = NULL;
+    w->epochs = NULL;
+}
+
 static void drop(struct isr_change *w) {
+    forget_proposal(w);
     replica_unref(w->replica);
     free(w);
 }
@@ -59,11 +81,10 @@ static void queue_change(struct isr *s, struct isr_change *w) {
     s->waiting = w;
 }
 
-static struct isr_change *copy_change(const struct isr_change *w) {
-    struct isr_change *copy = xmalloc(sizeof *copy);
-    *copy = *w;
-    replica_ref(copy->replica);
-    return copy;
+/* With the log's lock. False: newer metadata, or an answer, has settled the change. */
+static bool is_pending(const struct replica *p, const struct isr_change *w) {
+    return p->leading && p->leading->pending_isr_change == w->number && p->leader_epoch == w->leader_epoch &&
+           p->partition_epoch == w->partition_epoch;
 }
 
 /* ---- the request ---- */
@@ -78,40 +99,67 @@ static int by_place(const void *a, const void *b) {
     return compare(&x->replica->topic->id, x->replica->index, y->replica);
 }
 
-/* False: the change is obsolete, or waits for the next request. */
-static bool fill_partition(struct isr *s, const struct isr_change *w,
-                           struct alter_partition_request_partition_data *out) {
+/* With the log's lock. Makes no proposal if the change is obsolete. */
+static void propose(struct replica *p, void *change) {
+    struct isr_change *w = change;
+    ASSERT(!w->ids);
+    if (!is_pending(p, w)) return;
+
+    const struct replicas_ops *ops = &p->all->ops;
+    w->ids = xcalloc((size_t)p->replicas_n, sizeof *w->ids);
+    w->epochs = xcalloc((size_t)p->replicas_n, sizeof *w->epochs);
+    w->n = leading_proposed_isr(p, ops->broker_epoch(ops->arg), w->ids, w->epochs);
+}
+
+static void send(struct isr *s);
+
+static void on_proposed(struct replica *p, void *change) {
+    struct isr *s = p->all->isr;
+    struct isr_change *w = change;
+    if (!w->ids || s->stopped) {
+        drop(w);
+        return;
+    }
+
+    queue_change(s, w);
+    send(s);
+}
+
+/* True: the change has its proposal. False: it is obsolete and has been dropped, or a job has taken it. */
+static bool get_proposal(struct isr_change *w) {
     struct replica *p = w->replica;
-    struct leading *l;
-    alter_partition_request_partition_data_init(out);
-    if (!log_lock_within(p->log, s->held ? 0 : HELD_MS)) {
-        s->held = true;
-        queue_change(s, copy_change(w));
+    if (w->ids) return true;
+    if (!log_try_lock(p->log)) {
+        replica_post_locked(p, propose, on_proposed, w);
         return false;
     }
-    l = p->leading;
-    bool stands = l && l->pending_isr_change == w->number;
-    if (stands) {
-        int32_t *ids = arena_calloc(&s->arena, (size_t)l->n + 1, sizeof *ids);
-        int64_t *epochs = arena_calloc(&s->arena, (size_t)l->n + 1, sizeof *epochs);
-        ASSERT(ids && epochs);
-        int32_t n = leading_proposed_isr(p, s->all->ops.broker_epoch(s->all->ops.arg), ids, epochs);
-        out->partition_index = p->index;
-        out->leader_epoch = p->leader_epoch;
-        out->partition_epoch = p->partition_epoch;
-        out->new_isr = ids;
-        out->new_isr_n = n;
-        out->new_isr_with_epochs = arena_calloc(&s->arena, (size_t)n, sizeof *out->new_isr_with_epochs);
-        for (int32_t i = 0; i < n; i++) {
-            struct alter_partition_request_broker_state *b =
-                &out->new_isr_with_epochs[out->new_isr_with_epochs_n++];
-            alter_partition_request_broker_state_init(b);
-            b->broker_id = ids[i];
-            b->broker_epoch = epochs[i];
-        }
-    }
+
+    propose(p, w);
     log_unlock(p->log);
-    return stands;
+    if (w->ids) return true;
+
+    drop(w);
+    return false;
+}
+
+static void fill_partition(struct isr *s, struct isr_change *w,
+                           struct alter_partition_request_partition_data *out) {
+    alter_partition_request_partition_data_init(out);
+    out->partition_index = w->replica->index;
+    out->leader_epoch = w->leader_epoch;
+    out->partition_epoch = w->partition_epoch;
+    out->new_isr = arena_memdup(&s->arena, w->ids, (size_t)w->n * sizeof *w->ids);
+    out->new_isr_with_epochs = arena_calloc(&s->arena, (size_t)w->n, sizeof *out->new_isr_with_epochs);
+    ASSERT(out->new_isr && out->new_isr_with_epochs);
+
+    out->new_isr_n = out->new_isr_with_epochs_n = w->n;
+    for (int32_t i = 0; i < w->n; i++) {
+        struct alter_partition_request_broker_state *b = &out->new_isr_with_epochs[i];
+        alter_partition_request_broker_state_init(b);
+        b->broker_id = w->ids[i];
+        b->broker_epoch = w->epochs[i];
+    }
+    forget_proposal(w); /* a retry checks again whether the change is pending */
 }
 
 /* The changes that are still wanted, in order; the others are dropped. */
@@ -127,10 +175,15 @@ static void fill_request(struct isr *s, struct isr_change **all, int32_t n) {
     r->topics = topics;
     for (int32_t i = 0; i < n; i++) {
         const struct uuid *id = &all[i]->replica->topic->id;
-        if (!fill_partition(s, all[i], &partitions[s->sent_n])) {
-            drop(all[i]);
+        if (!get_proposal(all[i])) continue;
+
+        /* A job's proposal may be obsolete by now, and answers name only the partition. */
+        if (s->sent_n && !by_place(&s->sent[s->sent_n - 1], &all[i])) {
+            queue_change(s, all[i]);
             continue;
         }
+
+        fill_partition(s, all[i], &partitions[s->sent_n]);
         if (!r->topics_n || !uuid_equal(&topics[r->topics_n - 1].topic_id, id)) {
             struct alter_partition_request_topic_data *t = &topics[r->topics_n++];
             alter_partition_request_topic_data_init(t);
@@ -176,9 +229,7 @@ static void retry_later(struct isr *s) {
 }
 
 static void send(struct isr *s) {
-    s->held = false;
-    while (!s->stopped && !s->sent && s->waiting && !s->held) send_some(s);
-    if (s->held && !s->sent && !s->stopped) retry_later(s);
+    while (!s->stopped && !s->sent && s->waiting) send_some(s);
 }
 
 /* ---- the answer ---- */
@@ -188,21 +239,39 @@ static struct isr_change **find(struct isr *s, const struct uuid *topic, int32_t
     return at < 0 ? NULL : &s->sent[at];
 }
 
-static bool deliver_answer(const struct isr_change *w,
-                           const struct alter_partition_response_partition_data *r) {
-    struct isr_answer a = {.error = r->error_code,
-                           .leader_epoch = r->leader_epoch,
-                           .partition_epoch = r->partition_epoch,
-                           .isr = r->isr,
-                           .isr_n = r->isr_n};
-    struct replica *p = w->replica;
-    if (!log_lock_within(p->log, HELD_MS)) return true; /* the controller says the same again */
-    bool again = leading_answered(p, w->number, &a);
-    log_unlock(p->log);
-    if (a.error)
-        LOG_LIMITED(LOG_INFO, "replica", "%s: the controller does not change the ISR: %s", log_name(p->log),
-                    kerr_name(a.error));
-    return again;
+static void apply_answer(struct replica *p, void *change) { /* with the log's lock */
+    struct isr_change *w = change;
+    w->must_repeat = is_pending(p, w) && leading_answered(p, w->number, &w->answer);
+}
+
+static void on_answer_applied(struct replica *p, void *change) {
+    struct isr *s = p->all->isr;
+    struct isr_change *w = change;
+    if (!w->must_repeat || s->stopped) {
+        drop(w);
+        return;
+    }
+
+    forget_proposal(w);
+    queue_change(s, w);
+    retry_later(s);
+}
+
+/* Takes over the change. */
+static void deliver_answer(struct isr_change *w, const struct alter_partition_response_partition_data *r) {
+    if (r->error_code)
+        LOG_LIMITED(LOG_INFO, "replica", "%s: the controller does not change the ISR: %s",
+                    log_name(w->replica->log), kerr_name(r->error_code));
+
+    ASSERT(!w->ids);
+    w->ids = xcalloc(r->isr_n > 0 ? (size_t)r->isr_n : 1, sizeof *w->ids);
+    for (int32_t i = 0; i < r->isr_n; i++) w->ids[i] = r->isr[i];
+    w->answer = (struct isr_answer){.error = r->error_code,
+                                    .leader_epoch = r->leader_epoch,
+                                    .partition_epoch = r->partition_epoch,
+                                    .isr = w->ids,
+                                    .isr_n = r->isr_n};
+    replica_run_locked(w->replica, apply_answer, on_answer_applied, w);
 }
 
 static void on_answer(void *arg, int err, const struct alter_partition_response *r) {
@@ -212,29 +281,33 @@ static void on_answer(void *arg, int err, const struct alter_partition_response 
     if (err || error)
         LOG_LIMITED(LOG_WARN, "replica", "the controller did not accept the ISR changes: %s",
                     err ? oerr_text(err) : kerr_name(error));
-    bool *decided = xcalloc((size_t)s->sent_n, sizeof *decided);
+
+    const struct alter_partition_response_partition_data **answers =
+        xcalloc((size_t)s->sent_n, sizeof *answers);
     for (int32_t t = 0; !err && !error && t < r->topics_n; t++)
         for (int32_t i = 0; i < r->topics[t].partitions_n; i++) {
-            struct isr_change **w =
-                find(s, &r->topics[t].topic_id, r->topics[t].partitions[i].partition_index);
-            if (w && !decided[w - s->sent])
-                decided[w - s->sent] = !deliver_answer(*w, &r->topics[t].partitions[i]);
+            const struct alter_partition_response_partition_data *answer = &r->topics[t].partitions[i];
+            struct isr_change **w = find(s, &r->topics[t].topic_id, answer->partition_index);
+            if (w && !answers[w - s->sent]) answers[w - s->sent] = answer;
         }
-    bool all = true;
+
+    const struct isr_change *waited_before = s->waiting;
     for (int32_t i = 0; i < s->sent_n; i++) {
-        if (decided[i] || s->stopped)
+        if (answers[i])
+            deliver_answer(s->sent[i], answers[i]);
+        else if (s->stopped)
             drop(s->sent[i]);
-        else {
+        else
             queue_change(s, s->sent[i]);
-            all = false;
-        }
     }
-    free(decided);
+    free(answers);
     end_request(s);
-    if (all)
-        send(s);
-    else if (!s->stopped)
+
+    bool any_repeats = s->waiting != waited_before;
+    if (any_repeats)
         retry_later(s);
+    else
+        send(s);
 }
 
 /* ---- the queue ---- */
@@ -263,6 +336,8 @@ void isr_request_change(struct isr *s, struct replica *p, uint32_t number) {
     struct isr_change *w = xcalloc(1, sizeof *w);
     w->replica = replica_ref(p);
     w->number = number;
+    w->leader_epoch = p->leader_epoch;
+    w->partition_epoch = p->partition_epoch;
     w->next = atomic_load(&s->queued);
     while (!atomic_compare_exchange_weak(&s->queued, &w->next, w))
         ;

@@ -4,14 +4,16 @@
  * node has no timer, and the cost depends on the writes. When a broker returns, its partitions are checked at
  * once, because it may be far enough to join. */
 
+#include <stdlib.h>
+
 #include "base/assert.h"
 #include "base/container_of.h"
+#include "base/mem.h"
 #include "base/vec.h"
 #include "node/replica/internal.h"
 #include "node/replica/leader.h"
+#include "node/replica/locked_work.h"
 #include "node/storage/log.h"
-
-enum { LOCKS_MS = 50 };
 
 void laggards_watch(struct replicas *rs, struct replica *p) {
     struct laggards *l = &rs->laggards;
@@ -33,19 +35,19 @@ static void set_timer(struct replicas *rs) {
 
 static void on_mail(struct mail *m) { set_timer(container_of(m, struct replicas, laggards.mail)); }
 
-/* True: it stays in the list. */
-static bool check_partition(struct replica *p, int64_t now_ms, int wait_ms) {
-    if (log_must_be_read(p->log)) return true; /* its lock may be held for long, and no follower was served */
-    if (!log_lock_within(p->log, wait_ms)) return true;
-    bool behind = p->leading && leading_look_for_laggards(p, now_ms);
-    p->watched = behind;
-    log_unlock(p->log);
-    return behind;
+/* With the log's lock. The replica has been taken off the list, and returns to it if it is still behind. The
+ * time is from before the wait for that lock, during which no follower was served. */
+static void check_partition(struct replica *p, void *now_ms) {
+    bool behind =
+        p->leading && (log_must_be_read(p->log) || leading_look_for_laggards(p, *(int64_t *)now_ms));
+    free(now_ms);
+
+    p->watched = false;
+    if (behind) laggards_watch(p->all, p);
 }
 
 void laggards_look(struct replicas *rs) {
     struct laggards *l = &rs->laggards;
-    int64_t now_ms = replicas_now(rs);
 
     /* No log is locked under the list's lock: laggards_watch takes the two in the other order. */
     mutex_lock(&l->lock);
@@ -53,19 +55,12 @@ void laggards_look(struct replicas *rs) {
     l->watched = (struct replica_list){0};
     mutex_unlock(&l->lock);
 
-    int kept = 0;
     vec_each (p, &taken) {
-        /* Many logs may be on a disk that hangs: they share one time limit. */
-        int64_t left = now_ms + LOCKS_MS - replicas_now(rs);
-        if (check_partition(*p, now_ms, left > 0 ? (int)left : 0))
-            taken.at[kept++] = *p;
-        else
-            replica_unref(*p);
+        int64_t *now_ms = xmalloc(sizeof *now_ms);
+        *now_ms = replicas_now(rs);
+        replica_run_locked(*p, check_partition, NULL, now_ms);
+        replica_unref(*p);
     }
-
-    mutex_lock(&l->lock);
-    for (int i = 0; i < kept; i++) vec_push(&l->watched, taken.at[i]);
-    mutex_unlock(&l->lock);
     vec_free(&taken);
 }
 

@@ -26,8 +26,6 @@
 #include "node/storage/directory/logdir.h"
 #include "node/storage/log_lock.h"
 
-enum { HELD_MS = 5 }; /* after this, a lock's holder is assumed to wait for a disk */
-
 struct replica *replica_ref(struct replica *p) {
     int before = atomic_fetch_add(&p->refs, 1);
     ASSERT(before > 0);
@@ -47,7 +45,7 @@ void replica_unref(struct replica *p) {
     free(p->first_fetches);
     offset_times_free(&p->watermark_times);
     free(p->refusal);
-    topic_unref(p->later);
+    ASSERT(!p->next_role); /* its job has a reference */
     mutex_destroy(&p->waiters_lock);
     free(p);
 }
@@ -155,13 +153,13 @@ static void recover(struct job *j) { /* on a worker */
     struct replica *p = container_of(j, struct replica, recover_job);
     log_lock(p->log);
     if (!p->deleted) replica_open(p, clock_wall_ms()); /* a failure takes the directory offline */
+    if (p->leads && p->begun && log_is_open(p->log)) replica_move_mark(p);
     log_unlock(p->log);
 }
 
 static void recovered(struct mail *m) { /* control thread */
     struct replica *p = container_of(m, struct replica, recover_job.mail);
     atomic_store(&p->recovering, false);
-    replicas_recovered(p->all, p);
     replica_unref(p);
 }
 
@@ -176,12 +174,6 @@ static bool come_back(struct replica *p) {
 }
 
 void replica_open_soon(struct replica *p) { come_back(p); }
-
-bool replica_is_held(struct replica *p) {
-    if (!log_lock_within(p->log, HELD_MS)) return come_back(p);
-    log_unlock(p->log);
-    return false;
-}
 
 bool replica_recovers(struct replica *p) {
     return log_must_be_read(p->log) && !log_is_offline(p->log) && come_back(p);
@@ -412,6 +404,10 @@ void replica_move_mark(struct replica *p) {
         want_flush(p);
     }
     if (p->leading) to = leading_least_end(p, to);
+
+    /* R-203. A smaller min.insync.replicas does not wait for the lock, but a role before it may. The
+     * configuration was read above, so if it is that new, this finds the role. */
+    if (p->leading && p->next_role) to = log_high_watermark(log);
     if (to <= log_high_watermark(log)) {
         if (!p->watermark_held_ms && log_high_watermark(log) < log_end_offset(log))
             p->watermark_held_ms = offset_times_now();

@@ -137,7 +137,10 @@ struct replica {
     struct commit_waits commits, flushes;
     struct job flush_job, recover_job;
     struct journal_waiter journal_waiter;
-    struct topic *later;      /* control thread: the role to take once the log is recovered */
+    /* Owned: the newest role, while a job waits for the log's lock to take it. Needs no lock. */
+    _Atomic(struct next_role *) next_role;
+    bool has_role_job;        /* control thread: that job is not done, and later roles must not overtake it */
+    bool is_inspected;        /* control thread: the repairer's job for it is not done */
     int route;                /* control thread: the route over which it follows (routes.h), or -1 */
     bool removed;             /* control thread: it is in no table any more, and will be deleted */
     bool rebuild_notified;    /* control thread: its fetcher has been notified that its log lacks files */
@@ -155,9 +158,6 @@ void replica_unref(struct replica *p);
 bool replica_recovers(struct replica *p);
 /* Any thread, without the log's lock: a worker opens the log. */
 void replica_open_soon(struct replica *p);
-/* Control thread, without the log's lock: is another thread holding that lock for a long time, because of a
- * disk that hangs? Then a worker waits for it, and replicas_recovered is called after that. */
-bool replica_is_held(struct replica *p);
 
 /* Any thread, with or without any log's lock: which node leads the partition (-1: none), and in which epoch.
  */

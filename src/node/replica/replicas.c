@@ -1,6 +1,7 @@
 /* Turns changes of the metadata into roles of this node's replicas, and looks replicas up for requests
- * (replicas.h). A role is taken with the log's lock held. If a worker is recovering the log, the newest role
- * is left with the replica and taken afterwards, so that the control thread never waits for a recovery. */
+ * (replicas.h). A role is taken with the log's lock held. If that is busy, the newest role is left with the
+ * replica, and a job takes it (locked_work.h). A replica has one such job at a time, so its roles keep their
+ * order, though some may be skipped. */
 #include "node/replica/replicas.h"
 
 #include <stdatomic.h>
@@ -12,6 +13,7 @@
 #include "base/cache_line.h"
 #include "base/err.h"
 #include "base/id_list.h"
+#include "base/io/sim/sim_locks.h"
 #include "base/mem.h"
 #include "kafka/config/topic_name.h"
 #include "kafka/features/version.h"
@@ -23,8 +25,11 @@
 #include "node/replica/internal.h"
 #include "node/replica/isr.h"
 #include "node/replica/leader.h"
+#include "node/replica/locked_work.h"
 #include "node/replica/role.h"
+#include "node/storage/directory/logdir_watch.h"
 #include "node/storage/log.h"
+#include "node/storage/log_lock.h"
 
 enum { NEWS_MS = 20 }; /* in which all but very busy nodes hear of a new leader */
 
@@ -47,6 +52,7 @@ struct replicas *replicas_create(int32_t node_id, const struct replicas_ops *ops
     rs->node_id = node_id;
     rs->ops = *ops;
     rs->workers = workers;
+    rs->disk_workers = ops->disk_workers ?: workers;
     rs->remote = ops->remote;
     replicas_throttle(rs, INT64_MAX, INT64_MAX);
     rs->isr = isr_create(rs);
@@ -94,6 +100,11 @@ static void lead(struct replica *p, const struct partition *now, bool again) {
     if (replica_open(p, clock_wall_ms())) return;
     replica_move_mark(p);        /* a shorter ISR may let it */
     leading_look_for_joiners(p); /* one that lies in another directory now may say nothing more */
+}
+
+/* With the log's lock. */
+static void move_mark_if_leader(struct replica *p) {
+    if (p->leads && p->begun && log_is_open(p->log)) replica_move_mark(p);
 }
 
 /* Call it before any request can see that this node has stopped leading. */
@@ -149,13 +160,23 @@ static void note_election(struct replica *p, const struct partition *now, bool f
         p->in_isr || p->eligible || id_list_has(partition_last_known_elr(now), now->last_known_elr_n, id);
 }
 
-static void take_role(struct replicas *rs, struct replica *p, const struct partition *now) {
+/* What the control thread has to tell the fetchers after a role was taken. */
+struct role_change {
+    bool is_new; /* the leader or its epoch has changed */
+    int32_t leader, leader_epoch;
+    enum follower_standing standing;
+};
+
+/* With the log's lock, on the control thread or on a worker. mirror: from the same metadata; may be NULL. */
+static struct role_change take_role(struct replica *p, const struct partition *now,
+                                    const struct mirror_config *mirror) {
+    const struct replicas *rs = p->all;
     bool leads = now->leader == rs->node_id, again = true;
-    ASSERT(own_place(rs, now) >= 0);
-    log_lock(p->log);
+    ASSERT(own_place(rs, now) >= 0 && !p->deleted);
+
     int32_t era_before = era_of(p->leader_epoch);
     bool first_role = p->partition_epoch < 0;
-    bool other_role = role_update(p, p->topic->mirror);
+    bool other_role = role_update(p, mirror);
     p->in_isr = id_list_has(now->isr, now->isr_n, rs->node_id);
     p->eligible = id_list_has(partition_elr(now), now->elr_n, rs->node_id);
     p->is_assigned_lost = uuid_equal(&partition_directories(now)[own_place(rs, now)], &directory_lost);
@@ -178,36 +199,124 @@ static void take_role(struct replicas *rs, struct replica *p, const struct parti
 
     /* A broker that has just started cannot tell how it came to be counted on. */
     bool counted_on = standing != STANDING_OUT_OF_SYNC;
-    role_learn_rewind(p, p->topic->mirror, counted_on, first_role ? counted_on : is_unclean_election);
+    role_learn_rewind(p, mirror, counted_on, first_role ? counted_on : is_unclean_election);
 
     /* Nobody may ever use the log, and Apache Kafka, should it take over, knows nothing of eras. */
     bool new_era = other_role || era_of(p->leader_epoch) != era_before;
     if (new_era && p->leads && !p->begun && !replica_is_mirror(p)) replica_open_soon(p);
-    log_unlock(p->log);
-    if (again) return;
-    if (leads || now->leader < 0)
-        fetchers_forget(rs->fetchers, p);
-    else
-        fetchers_follow(rs->fetchers, p, now->leader, now->leader_epoch, standing);
+    return (struct role_change){!again, now->leader, now->leader_epoch, standing};
 }
 
-/* A log that is being recovered keeps its lock for long, and the control thread does not wait for it. The
- * replica takes its newest role when the recovery has ended. */
+static void tell_fetchers(struct replicas *rs, struct replica *p, struct role_change change) {
+    if (!change.is_new) return;
+
+    if (change.leader == rs->node_id || change.leader < 0)
+        fetchers_forget(rs->fetchers, p);
+    else
+        fetchers_follow(rs->fetchers, p, change.leader, change.leader_epoch, change.standing);
+}
+
+/* Those whose partitions this node has just begun to lead. */
+static void tell_followers(struct replicas *rs) {
+    for (struct known_broker *b = atomic_load(&rs->brokers.first); b; b = b->next)
+        if (atomic_exchange(&b->tell, false)) rs->ops.expect(rs->ops.arg, b->id, false);
+}
+
+/* ---- roles that have to wait for the log's lock ---- */
+
+struct next_role {
+    struct topic *topic; /* a reference */
+    bool has_mirror;
+    struct mirror_config mirror;
+};
+
+static void free_next_role(struct next_role *role) {
+    if (role) topic_unref(role->topic);
+    free(role);
+}
+
+static void take_next_role(struct replica *p, void *change) { /* on a worker */
+    struct next_role *role = atomic_exchange(&p->next_role, NULL);
+    const struct partition *now = topic_partition(role->topic, p->index);
+    const struct mirror_config *mirror = role->has_mirror ? &role->mirror : NULL;
+
+    if (!p->deleted) *(struct role_change *)change = take_role(p, now, mirror);
+    free_next_role(role);
+    move_mark_if_leader(p); /* it has stood still while the role waited */
+}
+
+static void post_role_job(struct replica *p);
+
+static void on_role_taken(struct replica *p, void *arg) {
+    struct replicas *rs = p->all;
+    struct role_change change = *(struct role_change *)arg;
+    free(arg);
+    p->has_role_job = false;
+    if (p->next_role) post_role_job(p);
+    if (p->removed) return;
+
+    tell_fetchers(rs, p, change);
+    fetchers_send(rs->fetchers); /* no other change of the metadata may come for long */
+    tell_followers(rs);
+
+    bool leads = change.leader == rs->node_id && !p->has_role_job; /* and no newer role says otherwise */
+    if (leads && rs->ops.led_late) rs->ops.led_late(rs->ops.arg, p);
+}
+
+static void post_role_job(struct replica *p) {
+    ASSERT(!p->has_role_job && p->next_role);
+    p->has_role_job = true;
+    replica_post_locked(p, take_next_role, on_role_taken, xcalloc(1, sizeof(struct role_change)));
+}
+
+static void take_role_later(struct replicas *rs, struct replica *p, const struct topic *after) {
+    const struct partition *now = topic_partition(after, p->index);
+    for (int32_t i = 0; i < now->replicas_n; i++)
+        brokers_get(&rs->brokers, now->replicas[i]); /* a worker must find them all */
+
+    struct next_role *role = xcalloc(1, sizeof *role);
+    role->topic = topic_ref(after);
+    role->has_mirror = p->topic->mirror;
+    if (role->has_mirror) role->mirror = *p->topic->mirror;
+
+    free_next_role(atomic_exchange(&p->next_role, role));
+    if (!p->has_role_job) post_role_job(p);
+}
+
 static void take_role_soon(struct replicas *rs, struct replica *p, const struct topic *after) {
-    if (!replica_recovers(p) && !replica_is_held(p)) {
-        take_role(rs, p, topic_partition(after, p->index));
+    const struct partition *now = topic_partition(after, p->index);
+
+    /* A mirror, or a former one, may read or write a few bytes as it takes a role. On a quick disk it does so
+     * here, so that a promoted topic takes records as soon as the metadata shows the promotion. */
+    bool may_call_disk = p->topic->mirror || era_of(now->leader_epoch);
+    bool must_wait =
+        replica_recovers(p) || p->has_role_job || (may_call_disk && !logdir_is_quick(log_dir(p->log)));
+    if (must_wait || !log_try_lock(p->log)) {
+        take_role_later(rs, p, after);
         return;
     }
-    topic_unref(p->later);
-    p->later = topic_ref(after);
+
+    bool was_forbidden = may_call_disk && sim_forbid_data_waits(false);
+    struct role_change change = take_role(p, now, p->topic->mirror);
+    if (was_forbidden) sim_forbid_data_waits(true);
+    log_unlock(p->log);
+    tell_fetchers(rs, p, change);
 }
+
+/* ---- replicas that come and go ---- */
 
 /* is_new: this process has seen the topic created, so no store has records of it. */
 static struct replica *new_replica(struct replicas *rs, struct replica_topic *t, int32_t index,
                                    const struct partition *in, bool is_new) {
     if (own_place(rs, in) < 0) return NULL;
+
+    /* Nobody writes to the log yet, so its lock is free. The disk is called only for what the start has
+     * found, such as a folder that was put aside. */
+    bool was_forbidden = sim_forbid_data_waits(false);
     struct log *log = rs->ops.open_log(rs->ops.arg, t, index, in);
+    sim_forbid_data_waits(was_forbidden);
     if (!log) return NULL;
+
     struct replica *p = xcalloc_lines(sizeof *p);
     atomic_init(&p->refs, 1);
     p->index = index;
@@ -222,7 +331,13 @@ static struct replica *new_replica(struct replicas *rs, struct replica_topic *t,
     offset_times_begin(&p->watermark_times, 0, offset_times_now());
     p->route = -1;
     p->store.unchecked = rs->remote && t->config->remote_storage && !is_new;
-    take_role(rs, p, in);
+
+    sim_forbid_data_waits(false);
+    log_lock(log);
+    struct role_change change = take_role(p, in, t->mirror);
+    log_unlock(log);
+    sim_forbid_data_waits(was_forbidden);
+    tell_fetchers(rs, p, change);
     return p;
 }
 
@@ -359,16 +474,29 @@ static void change_topic(struct replicas *rs, struct topic_change *c, const stru
     if (more) mark_throttled(rs, t, image); /* before a move its new replicas are throttled, too */
 }
 
-/* Fewer replicas may be enough now, and no other event may ever trigger the check. */
-static void look_at_mark(struct replica *p) {
-    if (!p->leads || replica_recovers(p) || replica_is_held(p)) return; /* replicas_recovered */
-    log_lock(p->log);
-    if (p->leads && p->begun && log_is_open(p->log)) replica_move_mark(p);
-    log_unlock(p->log);
+static void apply_config(struct replica *p, void *unused) {
+    if (p->deleted) return;
+
+    log_apply_config(p->log);
+    move_mark_if_leader(p); /* fewer replicas may be enough now, and no other event may trigger the check */
 }
 
-/* A log that is being recovered continues with the configuration that it began with. That one, and all later
- * ones, are kept until a change finds no log in recovery, or until the topic is deleted. */
+/* The configuration is in force at once. False: whoever has the log's lock may still use the former one. */
+static bool set_config(struct replica *p, const struct log_config *config) {
+    bool is_locked = !log_must_be_read(p->log) && log_try_lock(p->log);
+    log_swap_config(p->log, config);
+    if (!is_locked) {
+        replica_post_locked(p, apply_config, NULL, NULL);
+        return false;
+    }
+
+    apply_config(p, NULL);
+    log_unlock(p->log);
+    return true;
+}
+
+/* A log that is busy continues with the configuration that it began with. That one, and all later ones, are
+ * kept until a change finds no log busy, or until the topic is deleted. */
 static void reconfigure(struct replicas *rs, struct replica_topic *t, const struct image *image,
                         bool raises) {
     struct log_config *now = rs->ops.config_of(rs->ops.arg, t->name, image);
@@ -385,10 +513,8 @@ static void reconfigure(struct replicas *rs, struct replica_topic *t, const stru
         atomic_fetch_add(&t->cleanup_changes, 1);
     t->config = now;
     for (int32_t i = 0; i < t->count; i++)
-        if (t->replicas[i]) unused &= log_set_config(t->replicas[i]->log, t->config);
+        if (t->replicas[i]) unused &= set_config(t->replicas[i], t->config);
     mark_throttled(rs, t, image);
-    for (int32_t i = 0; i < t->count && now->min_insync_replicas < least; i++)
-        if (t->replicas[i]) look_at_mark(t->replicas[i]);
     t->configs = unused ? NULL : gone;
     if (unused) rs->ops.quiesce(rs->ops.arg, free_removed, gone);
 }
@@ -399,27 +525,6 @@ void replicas_reconfigure(struct replicas *rs, const struct image *image, const 
     if (one) reconfigure(rs, one, image, raises);
     for (size_t i = 0; !topic && (e = hashmap_next(&rs->by_id, &i));)
         reconfigure(rs, e->value, image, raises);
-}
-
-/* Those whose partitions this node has just begun to lead. */
-static void tell_followers(struct replicas *rs) {
-    for (struct known_broker *b = atomic_load(&rs->brokers.first); b; b = b->next) {
-        if (b->tell) rs->ops.expect(rs->ops.arg, b->id, false);
-        b->tell = false;
-    }
-}
-
-void replicas_recovered(struct replicas *rs, struct replica *p) {
-    struct topic *later = p->later;
-    p->later = NULL;
-    if (!later && !p->removed) look_at_mark(p);
-    if (later) {
-        take_role_soon(rs, p, later);
-        if (!p->later && p->leads && rs->ops.led_late) rs->ops.led_late(rs->ops.arg, p);
-        fetchers_send(rs->fetchers); /* no other change of the metadata may come for long */
-        tell_followers(rs);
-    }
-    topic_unref(later);
 }
 
 static bool is_new_topic(const struct image_delta *delta, const struct topic *topic) {
@@ -617,6 +722,7 @@ void replicas_quiet(struct replicas *rs) {
 }
 
 void replicas_stop(struct replicas *rs) {
+    rs->disk_workers = NULL;
     fetchers_stop(rs->fetchers);
     isr_stop(rs->isr);
     laggards_stop(rs);

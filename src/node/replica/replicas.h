@@ -70,8 +70,9 @@ struct replica_topic {
 
 struct replicas_ops {
     void *arg;
-    struct loop *control;                    /* the loop of the control thread, for its letters and timers */
-    int64_t lag_max_ms;                      /* replica.lag.time.max.ms */
+    struct loop *control;         /* the loop of the control thread, for its letters and timers */
+    struct workers *disk_workers; /* for locked_work.h, until replicas_stop; NULL: the other workers */
+    int64_t lag_max_ms;           /* replica.lag.time.max.ms */
     const struct fetcher_settings *fetching; /* copied */
     struct remote_reader *remote;            /* borrowed; NULL: tiered storage is off */
     int64_t (*now_ms)(void *arg);            /* monotonic; NULL: the machine's */
@@ -94,8 +95,8 @@ struct replicas_ops {
      * the broker may not know yet. Answers a waiting fetch of the broker, so that its next one can name them.
      * urgent: even if the broker can wake its fetches, because it would not do so (R-254). */
     void (*expect)(void *arg, int32_t broker, bool urgent);
-    /* Control thread: this node now leads a partition whose log had to be recovered first, later than the
-     * metadata said. NULL: no such calls. */
+    /* Control thread: this node now leads a partition later than the metadata said, because its log's
+     * lock was busy. NULL: no such calls. */
     void (*led_late)(void *arg, const struct replica *p);
     /* Any thread: a log must be flushed at that time (log_flush_due). */
     void (*flush_due)(void *arg, int64_t wall_ms);

@@ -153,18 +153,26 @@ bool log_knows_end(struct log *l) {
 int64_t log_last_used(const struct log *l) { return l->last_used; }
 const struct log_config *log_config(const struct log *l) { return l->config; }
 
-bool log_set_config(struct log *l, const struct log_config *c) {
-    bool locked = !l->must_be_read && log_lock_within(l, HELD_MS);
+void log_swap_config(struct log *l, const struct log_config *c) {
     if (c->flush_messages != 1) l->flushed_since = -1;
     l->config = c;
     if (!c->remote_storage) {
         l->all_local = true;
         l->untiered++;
     }
-    if (!locked) return false;
+}
 
+void log_apply_config(struct log *l) {
     l->clean_again_ms = l->retain_at = 0;
     logdir_flush_at(l, log_flush_due(l));
+}
+
+bool log_set_config(struct log *l, const struct log_config *c) {
+    bool locked = !l->must_be_read && log_lock_within(l, HELD_MS);
+    log_swap_config(l, c);
+    if (!locked) return false;
+
+    log_apply_config(l);
     log_unlock(l);
     return true;
 }

@@ -2,10 +2,13 @@
  * mutexes, and the turn is taken first. */
 #include "node/storage/log_lock.h"
 
+#include <string.h>
+
 #include "base/assert.h"
 #include "base/io/clock.h"
 #include "base/io/sim/sim_host.h"
 #include "base/io/sim/sim_locks.h"
+#include "node/storage/directory/logdir_watch.h"
 #include "node/storage/log_internal.h"
 
 enum { BRIEFLY_NS = 200 * 1000 }; /* a lock that is held for longer is probably held for the disk */
@@ -13,9 +16,14 @@ enum { SIM_BUSY_ONE_IN = 32 };
 
 static bool forbids_disk(enum log_hold hold) { return hold != HOLD_NONE && hold != HOLD_EXCLUDES_READERS; }
 
+static bool is_simulated_data(const struct log *l) {
+    return simulated() && strcmp(l->name, "__cluster_metadata-0");
+}
+
 /* With the state lock. */
 static void set_hold(struct log *l, enum log_hold hold) {
     if (simulated()) sim_count_log_locks(forbids_disk(hold) - forbids_disk(l->hold));
+    if (is_simulated_data(l)) sim_count_data_locks((hold != HOLD_NONE) - (l->hold != HOLD_NONE));
     l->hold = (uint8_t)hold;
 }
 
@@ -29,6 +37,7 @@ static void unlock_state(struct log *l) {
 
 static void lock_state(struct log *l, enum log_hold hold) {
     if (simulated()) sim_check_may_wait("locks a log");
+    if (is_simulated_data(l)) sim_check_may_wait_for_data(l->name);
     mutex_lock(&l->state_lock);
     set_hold(l, hold);
 }
@@ -56,11 +65,13 @@ static bool lock_state_until(struct log *l, bool has_turn, int64_t until_ns) {
 }
 
 bool log_lock_within(struct log *l, int ms) {
+    if (ms > 0 && is_simulated_data(l)) sim_check_may_wait_for_data(l->name);
     int64_t until_ns = clock_mono_ns() + ms * INT64_C(1000000);
     return mutex_lock_until(&l->turn, until_ns) && lock_state_until(l, true, until_ns);
 }
 
 bool log_lock_to_read_within(struct log *l, int ms) {
+    if (ms > 0 && is_simulated_data(l)) sim_check_may_wait_for_data(l->name);
     return lock_state_until(l, mutex_trylock(&l->turn), clock_mono_ns() + ms * INT64_C(1000000));
 }
 
@@ -84,6 +95,9 @@ bool log_try_lock_to_read(struct log *l) {
 }
 
 bool log_try_lock(struct log *l) {
+    /* On a slow disk a brief wait would be in vain, and the caller may try each of its logs. */
+    if (!logdir_is_quick(l->dir)) return log_lock_within(l, 0);
+
     if (!lock_briefly(&l->turn, &l->is_turn_busy)) return false;
     if (!lock_briefly(&l->state_lock, &l->is_state_busy)) {
         mutex_unlock(&l->turn);

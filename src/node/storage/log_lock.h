@@ -25,6 +25,7 @@
 #include <stdbool.h>
 
 struct log;
+struct log_config;
 
 /* ---- readers ---- */
 
@@ -53,6 +54,12 @@ bool log_turns_reader_away(struct log *l);
 void log_admit_readers(struct log *l);
 /* Until log_unlock or log_admit_readers, the caller keeps the state while it waits for the disk. */
 void log_exclude_readers(struct log *l);
+
+/* log_set_config in two halves, for a caller that may not get the lock. The first needs none, but whoever has
+ * the lock may continue to use the former configuration. The second needs it, and reschedules retention,
+ * cleaning and the next flush. */
+void log_swap_config(struct log *l, const struct log_config *c);
+void log_apply_config(struct log *l);
 
 /* ---- for storage/; [locked] ---- */
 

@@ -270,6 +270,10 @@ void sim_check_may_wait(const char *does) {
 
     if (holds_up_loop) fprintf(stderr, "thread %s %s, and holds up its loop\n", t->name, does);
     ASSERT(!holds_up_loop);
+
+    bool waits_for_data = t && t->forbids_data_waits && t->data_locks;
+    if (waits_for_data) fprintf(stderr, "thread %s %s, and holds a data log's lock\n", t->name, does);
+    ASSERT(!waits_for_data);
 }
 
 /* ---- sim_locks.h ---- */
@@ -280,6 +284,26 @@ void sim_count_log_locks(int more) {
 
     t->log_locks += more;
     ASSERT(t->log_locks >= 0);
+}
+
+bool sim_forbid_data_waits(bool forbids) {
+    struct sim_task *t = simulated() ? sim_running->current : NULL;
+    bool before = t && t->forbids_data_waits;
+    if (t) t->forbids_data_waits = forbids;
+    return before;
+}
+
+void sim_check_may_wait_for_data(const char *log) {
+    const struct sim_task *t = simulated() ? sim_running->current : NULL;
+    bool is_forbidden = t && t->forbids_data_waits;
+
+    if (is_forbidden) fprintf(stderr, "thread %s waits for the lock of %s\n", t->name, log);
+    ASSERT(!is_forbidden);
+}
+
+void sim_count_data_locks(int more) {
+    struct sim_task *t = simulated() ? sim_running->current : NULL;
+    if (t) t->data_locks += more;
 }
 
 void sim_check_no_log_lock(const char *does, const char *path) {

@@ -32,7 +32,9 @@ struct sim_task {
     void *arg;
     struct thread_state saved; /* this_thread, while the task does not run */
     uint32_t id;
-    int log_locks;                          /* sim_count_log_locks */
+    int log_locks;  /* sim_count_log_locks */
+    int data_locks; /* sim_count_data_locks */
+    bool forbids_data_waits;
     bool timed_out, ended, detached, first; /* first: the process ends with this task */
     char name[16];
 };

@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/process/process.h"
+#include "base/io/sim/sim_locks.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/config/config.h"
@@ -496,7 +497,9 @@ static void *run(void *arg) {
     struct control *c = arg;
     if (c->node->format) settle(c);
     end_of_round(c);
+    sim_forbid_data_waits(true);
     loop_run(c->loop);
+    sim_forbid_data_waits(false);
     backlog_close(&c->backlog);
     return NULL;
 }

@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/io/process/process.h"
+#include "base/io/sim/sim_locks.h"
 #include "base/log.h"
 #include "node/replica/remote/reader.h"
 #include "node/server/control/broker_life.h"
@@ -63,8 +64,10 @@ void node_open_broker(struct node *n) {
         process_exit(1);
     }
 
+    bool was_forbidden = sim_forbid_data_waits(false); /* this is part of the start */
     node_open_replicas(n);
     node_start_broker_parts(n);
+    sim_forbid_data_waits(was_forbidden);
 }
 
 void node_serve_broker(struct node *n) {

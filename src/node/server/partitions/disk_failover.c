@@ -9,8 +9,7 @@
 #include "node/storage/directory/logdir_watch.h"
 #include "node/storage/directory/reserve.h"
 #include "node/storage/log.h"
-
-enum { HELD_MS = 5 };
+#include "node/storage/log_lock.h"
 
 static int32_t others_in_sync(const struct node *n, const struct partition *p) {
     return p->isr_n - id_list_has(p->isr, p->isr_n, n->id);
@@ -27,7 +26,7 @@ static bool has_successor(const struct node *n, const struct partition *p) {
 
 /* Records that were acknowledged with acks=1 would be lost if the leader left before they are copied. */
 static bool has_committed_all(struct log *log) {
-    if (!log_lock_within(log, HELD_MS)) return false;
+    if (!log_try_lock_to_read(log)) return false;
     bool all = !log_is_open(log) || log_high_watermark(log) == log_end_offset(log);
     log_unlock(log);
     return all;

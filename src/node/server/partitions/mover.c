@@ -21,6 +21,7 @@
 #include "base/io/clock.h"
 #include "base/io/loop.h"
 #include "base/io/worker.h"
+#include "base/io/sim/sim_locks.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/config/config.h"
@@ -38,7 +39,9 @@
 #include "node/server/partitions/flush_notes.h"
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/partitions.h"
+#include "node/storage/directory/logdir_watch.h"
 #include "node/storage/log.h"
+#include "node/storage/log_lock.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/move.h"
 
@@ -128,8 +131,11 @@ static void copy_some(struct route *w) {
     struct move *v = w->first;
     int64_t now = clock_wall_ms();
     struct log *l = v->replica->log;
-    w->waits = !v->future || replica_recovers(v->replica);
+    w->waits = replica_recovers(v->replica);
     if (w->waits) return;
+    if (!v->future) w->result = log_move_begin(l, v->target, &v->config, &v->future);
+    if (w->result) return;
+
     if (log_is_offline(l)) {
         finish_move(w, false, now);
         if (w->result == OE_AGAIN) w->result = OE_OFFLINE;
@@ -288,10 +294,18 @@ static void slice_done(struct mail *mail) {
     schedule(w, pause);
 }
 
-/* Not while the log is being recovered, or its disk hangs: its lock is held until the end of that. */
+/* Creates the copy at once if the log's lock is free, so that the request learns of errors, and the next one
+ * sees the copy. Otherwise the move's first job creates it. */
 static int set_out(struct move *v) {
-    if (v->future || v->given_up || replica_recovers(v->replica) || replica_is_held(v->replica)) return 0;
-    return log_move_begin(v->replica->log, v->target, &v->config, &v->future);
+    struct log *l = v->replica->log;
+    if (v->future || replica_recovers(v->replica) || !logdir_is_quick(log_dir(l)) || !log_try_lock(l))
+        return 0;
+    log_unlock(l);
+
+    bool was_forbidden = sim_forbid_data_waits(false); /* it takes the lock again */
+    int err = log_move_begin(l, v->target, &v->config, &v->future);
+    sim_forbid_data_waits(was_forbidden);
+    return err;
 }
 
 static void on_timer(struct timer *t) {
@@ -299,12 +313,6 @@ static void on_timer(struct timer *t) {
     struct mover *m = w->all;
     struct move *v = w->first;
     if (m->stopped || w->running || !v) return;
-    if (set_out(v)) {
-        unlink_first(w);
-        end_move(m, v);
-        schedule(w, 0);
-        return;
-    }
     const struct topic *topic;
     w->gives_up = v->given_up || v->replica->removed;
     w->may_finish = v->tell_at && !w->gives_up && known_in(m, v->replica, id_of(m->node, v->target), &topic);

@@ -323,6 +323,7 @@ void node_replicas_open(struct node *n, struct remote_reader *remote) {
 
     struct replicas_ops ops = {.arg = n,
                                .control = n->control->loop,
+                               .disk_workers = n->disk_workers,
                                .lag_max_ms = config_int(n->config, CFG_REPLICA_LAG_TIME_MAX_MS),
                                .fetching = &fetching,
                                .remote = n->partitions->remote,

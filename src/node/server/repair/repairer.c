@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/vec.h"
+#include "node/replica/locked_work.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/control/control.h"
@@ -30,7 +31,6 @@ enum {
     AT_ONCE_MS = 2000, /* a repair that takes longer is not worth the clients' wait */
     EXPLAIN_MS = 60 * 1000,
     STEP_ASIDE_MS = 10 * 60 * 1000, /* between two times: the next leader may be damaged at the same place */
-    HELD_MS = 5
 };
 
 struct repaired_dir {
@@ -90,13 +90,27 @@ static bool must_step_aside(const struct replica *p, const struct partition *now
     return p->steps_aside || (tried && !lately);
 }
 
-static void decide_leadership(struct node *n, struct replica *p, bool tried) {
+/* What the control thread needs to know of a troubled replica's log. A replica has one at a time, so its
+ * `steps_aside` does not change meanwhile. */
+struct inspection {
+    struct repairer *repairer;
+    struct topic *topic; /* a reference; has the partition */
+    bool tried;
+    bool steps_aside, must_rebuild; /* the findings */
+};
+
+static void inspect_log(struct replica *p, void *arg) { /* with the log's lock */
+    struct inspection *i = arg;
+    if (p->deleted) return;
+
+    i->steps_aside = must_step_aside(p, topic_partition(i->topic, p->index), i->repairer->node->id, i->tried);
+    i->must_rebuild = log_must_rebuild(p->log);
+}
+
+static void decide_leadership(struct node *n, struct replica *p, bool steps_aside) {
     const struct topic *topic = image_topic_by_id(n->image, &p->topic->id);
     const struct partition *now = topic ? topic_partition(topic, p->index) : NULL;
-    if (!now || !log_lock_within(p->log, HELD_MS)) return;
-    bool steps_aside = must_step_aside(p, now, n->id, tried);
-    log_unlock(p->log);
-    if (steps_aside == p->steps_aside) return;
+    if (!now || steps_aside == p->steps_aside) return;
 
     if (steps_aside) {
         bool follows = now->leader != n->id && now->leader != NO_LEADER;
@@ -108,14 +122,29 @@ static void decide_leadership(struct node *n, struct replica *p, bool tried) {
     assignments_look(n->partitions->assignments, topic, p->index);
 }
 
-/* A follower may find its loss while it has nothing to fetch. */
-static void start_rebuild(struct node *n, struct replica *p) {
-    if (!log_lock_within(p->log, HELD_MS)) return;
-    bool must_rebuild = log_must_rebuild(p->log);
-    log_unlock(p->log);
+static void on_inspected(struct replica *p, void *arg) {
+    struct inspection found = *(struct inspection *)arg;
+    struct node *n = found.repairer->node;
+    topic_unref(found.topic);
+    free(arg);
+    p->is_inspected = false;
+    if (found.repairer->stopping || p->removed) return;
 
-    if (must_rebuild && !p->rebuild_notified) replicas_follow_again(n->partitions->replicas, p);
-    p->rebuild_notified = must_rebuild;
+    decide_leadership(n, p, found.steps_aside);
+
+    /* A follower may find its loss while it has nothing to fetch. */
+    if (found.must_rebuild && !p->rebuild_notified) replicas_follow_again(n->partitions->replicas, p);
+    p->rebuild_notified = found.must_rebuild;
+}
+
+static void inspect(struct repairer *r, struct replica *p, bool tried) {
+    const struct topic *topic = image_topic_by_id(r->node->image, &p->topic->id);
+    if (p->is_inspected || !topic || !topic_partition(topic, p->index)) return;
+
+    struct inspection *i = xmalloc(sizeof *i);
+    *i = (struct inspection){.repairer = r, .topic = topic_ref(topic), .tried = tried};
+    p->is_inspected = true;
+    replica_run_locked(p, inspect_log, on_inspected, i);
 }
 
 /* ---- rounds ---- */
@@ -202,7 +231,7 @@ static void on_round_done(struct mail *m) {
     d->working = false;
     for (size_t i = 0; i < d->replicas_n; i++) {
         /* Damage that was found meanwhile has not had its chance yet. */
-        if (!d->all->stopping) decide_leadership(d->all->node, d->replicas[i], !d->again);
+        if (!d->all->stopping) inspect(d->all, d->replicas[i], !d->again);
         replica_unref(d->replicas[i]);
     }
     free(d->replicas);
@@ -262,9 +291,8 @@ static void check_replicas(struct repairer *r, bool news) {
     int damaged_logs = 0;
     for (size_t i = 0; i < count; i++) {
         struct replica *p = all[i];
-        bool troubled = p->steps_aside || (needs_round(p->log) && !log_is_offline(p->log));
-        if (troubled) decide_leadership(n, p, takes_long(r, p));
-        if (troubled) start_rebuild(n, p);
+        bool troubled = p->steps_aside || p->is_inspected || (needs_round(p->log) && !log_is_offline(p->log));
+        if (troubled) inspect(r, p, takes_long(r, p));
         remains |= troubled;
         damaged_logs += troubled && log_needs_repair(p->log) && !log_lacks_files(p->log);
         replica_unref(p);

@@ -675,22 +675,78 @@ static void an_epoch_without_records_outlives_an_idle_log(void **state) { /* R-2
     log_unlock(p->log);
 }
 
-/* When a log has been recovered, the replica takes its role, and the orders for fetchers that follow from it
- * leave at once. */
-static void recovered_it_follows_at_once(void **state) {
+/* Returns when a job that has waited for the lock is done, and the control thread has read its mail. */
+static void unlock_and_await_job(struct world *w, struct replica *p) {
+    while (loop_deliver(w->control)) {}
+    log_unlock(p->log);
+    do
+        while (!loop_deliver(w->control)) clock_sleep_ms(1);
+    while (p->has_role_job);
+}
+
+/* The orders for fetchers that follow from a late role leave at once. */
+static void a_busy_replica_takes_its_newest_role_in_a_job(void **state) {
     struct world *w = *state;
-    struct replicas *rs = w->peers[1].rs;
+    struct replicas *rs = w->peers[0].rs;
     static const struct fetcher_settings one_thread = {.per_leader = 1, .backoff_ms = 1000};
     begin(w, 3);
-    stop_following(&w->peers[1]);
     fetchers_destroy(rs->fetchers);
     rs->fetchers = fetchers_create(rs, &one_thread);
-    struct replica *p = replica_at(w, 2);
-    p->leader_epoch = p->partition_epoch = -1;
-    p->later = topic_ref((struct topic *)(uintptr_t)image_topic_by_id(w->image, &topic_id));
-    replicas_recovered(rs, p);
-    assert_int_equal(p->leader_epoch, 0);
+
+    struct replica *p = replica_at(w, 1);
+    log_lock(p->log);
+    change_partition(w, 2, NULL, -1);
+    change_partition(w, 3, NULL, -1);
+    assert_true(p->leads);
+
+    unlock_and_await_job(w, p);
+    assert_false(p->leads);
+    assert_int_equal(p->leader, 3);
+    assert_int_equal(p->leader_epoch, 2);
     assert_int_equal(rs->fetchers->fetchers.n, 1);
+}
+
+/* Otherwise a deposed leader would be enough on its own. */
+static void a_smaller_min_isr_does_not_overtake_a_role(void **state) {
+    struct world *w = *state;
+    struct peer *leader = &w->peers[0];
+    begin(w, 3);
+    leader->config.min_insync_replicas = 2;
+    replicas_reconfigure(leader->rs, w->image, NULL, false);
+    append_some(w, 1, 1);
+    change_partition(w, -2, (int32_t[]){1}, 1);
+
+    struct replica *p = replica_at(w, 1);
+    log_lock(p->log);
+    change_partition(w, 2, (int32_t[]){2}, 1);
+    leader->config.min_insync_replicas = 1;
+    replicas_reconfigure(leader->rs, w->image, NULL, false);
+    replica_move_mark(p);
+    assert_int_equal(log_high_watermark(p->log), 0);
+
+    unlock_and_await_job(w, p);
+    assert_false(p->leads);
+}
+
+/* Its lock is never free when the control thread tries it. */
+static void a_busy_leader_changes_its_isr(void **state) {
+    struct world *w = *state;
+    begin(w, 3);
+    change_partition(w, -2, (int32_t[]){1, 2}, 2);
+    append_some(w, 1, 1);
+    catch_up(w);
+
+    struct replica *p = replica_at(w, 1);
+    log_lock(p->log);
+    assert_null(isr_change(w));
+    unlock_and_await_job(w, p);
+    assert_int_equal(isr_change(w)->new_isr_n, 3);
+
+    log_lock(p->log);
+    answer_isr_change(w, KERR_NONE);
+    assert_int_equal(p->isr_n, 2);
+    unlock_and_await_job(w, p);
+    assert_int_equal(p->isr_n, 3);
 }
 
 /* A disk that hangs keeps the threads that write to it: no partition on another one has the same, also when
@@ -989,7 +1045,9 @@ int main(void) {
         TEST(who_waits_for_the_disk_hears_that_another_leads),
         TEST(an_epoch_without_records_outlives_an_idle_log),
         TEST(an_idle_log_stays_closed),
-        TEST(recovered_it_follows_at_once),
+        TEST(a_busy_replica_takes_its_newest_role_in_a_job),
+        TEST(a_smaller_min_isr_does_not_overtake_a_role),
+        TEST(a_busy_leader_changes_its_isr),
         TEST(each_disk_has_fetchers_of_its_own),
         TEST(an_only_replica_that_was_opened_for_its_election_serves_all_at_once),
         TEST(a_recovery_keeps_nobody_waiting),
