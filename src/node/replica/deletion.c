@@ -89,6 +89,7 @@ static struct deletion *deletion_in(struct replicas *rs, struct logdir *dir) {
 void deletions_add(struct replicas *rs, struct replica *p, bool moved) {
     p->moved_away = moved; /* nobody looks at it before `deleted` is set */
     p->keeps_log = rs->deletions.keeps_logs;
+    if (!p->removed) atomic_fetch_add(&p->topic->removed, 1);
     p->removed = true;
     log_give_up(p->log);
     if (log_lock_within(p->log, 0)) { /* the usual case: then waiters are notified at once */

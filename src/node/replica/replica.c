@@ -38,6 +38,7 @@ void replica_unref(struct replica *p) {
     if (before > 1) return;
     ASSERT(!p->waiters && !p->end_waiters && !p->commits.first && !p->flushes.first);
     if (p->deleted) logdir_release(p->log);
+    if (p->removed) atomic_fetch_sub(&p->topic->removed, 1);
     replica_topic_unref(p->topic);
     free(p->leading);
     free(p->missed_reads);

@@ -506,7 +506,7 @@ static void reconfigure(struct replicas *rs, struct replica_topic *t, const stru
         return;
     }
     struct removed *gone = xcalloc(1, sizeof *gone);
-    bool unused = true;
+    bool unused = !t->removed;
     *gone = (struct removed){.old_config = t->config, .next = t->configs};
     if (now->cleanup_compact != t->config->cleanup_compact ||
         now->delete_retention_ms != t->config->delete_retention_ms)

@@ -56,6 +56,7 @@ struct replica_topic {
     int32_t name_len, count;
     /* The configuration of its logs; network loops may use it until the end of their burst. */
     struct log_config *_Atomic config;
+    _Atomic int removed; /* replicas that have left the table, and whose jobs may still use an old `config` */
     _Atomic uint32_t cleanup_changes; /* how often cleanup.policy or delete.retention.ms has changed */
     struct mirror_config *mirror;     /* control thread: the newest value of `ottla.link`; NULL: none */
     struct removed *configs;          /* former configurations that a recovery may still use */

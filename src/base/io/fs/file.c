@@ -7,8 +7,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <linux/magic.h>
 #include <linux/openat2.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -58,11 +60,23 @@ static int fs_error(const char *what, const char *path) {
     return e == ENOSPC || e == EDQUOT ? OE_NOSPC : OE_IO;
 }
 
-/* Some file systems cannot tell what is in the page cache. Then this reads from the disk after all. */
+static bool runs_loop(void) { return this_thread.loop && !this_thread.shortcut; }
+
+static bool is_in_memory(int fd) {
+    struct statfs st;
+    return !fstatfs(fd, &st) && st.f_type == TMPFS_MAGIC;
+}
+
+/* Some file systems cannot tell what is in the page cache. Then a loop leaves the read to a job, and any other
+ * thread reads from the disk after all. */
 static ssize_t pread_cached(int fd, void *to, size_t n, int64_t at) {
     struct iovec v = {to, n};
     ssize_t k = preadv2(fd, &v, 1, at, RWF_NOWAIT);
-    return k < 0 && errno == EOPNOTSUPP ? pread(fd, to, n, at) : k;
+    if (k >= 0 || errno != EOPNOTSUPP) return k;
+    if (!runs_loop() || is_in_memory(fd)) return pread(fd, to, n, at);
+
+    errno = EAGAIN;
+    return -1;
 }
 
 static bool real_is_cached(struct file *f, int64_t at, size_t n) {
@@ -234,6 +248,10 @@ static int open_cached(struct fs *fs, const char *path, int how) {
     bool unable = fd < 0 && (errno == ENOSYS || errno == EINVAL || errno == EPERM);
     if (!unable && (fd < 0 || !only_probes)) return fd;
 
+    if (unable && runs_loop()) {
+        errno = EAGAIN;
+        return -1;
+    }
     if (fd >= 0) close(fd);
     return open_waiting(fs, path, how);
 }

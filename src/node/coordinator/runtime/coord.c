@@ -163,6 +163,7 @@ struct news {
     struct shard_topics *topics; /* that were deleted or changed; owned */
     struct image *image;         /* NEWS_METADATA: a reference */
     bool added;
+    int64_t due_until_ms; /* NEWS_TIMERS: when it was sent; monotonic */
 };
 
 static void on_news(struct mail *mail);
@@ -181,14 +182,19 @@ static void hold_timers(struct coord_partition *p) {
 
     struct news *m = news(p->coord, NEWS_TIMERS);
     m->partition = p->index;
+    m->due_until_ms = loop_now(p->coord->loop);
     p->holds_timers = coord_partition_hold(p, &m->mail);
     ASSERT(p->holds_timers);
 }
 
-static void run_held_timers(struct coord_partition *p) {
-    int64_t now = loop_now(p->coord->loop);
+/* Timers that have become due since then wait for the letters that came before them, such as heartbeats. */
+static void run_held_timers(struct coord_partition *p, int64_t due_until_ms) {
     p->holds_timers = false;
-    for (int i = 0; i < TICKS && !p->writes && heap_has(&p->due) && p->due.key <= now; i++) run_timers(p);
+    for (int i = 0; i < TICKS && !p->writes && heap_has(&p->due) && p->due.key <= due_until_ms; i++) {
+        coord_expire_waits(p, loop_now(p->coord->loop));
+        if (p->coord->kind->deadline(p->shard) <= due_until_ms) run_timers(p);
+        coord_partition_set_due(p);
+    }
 }
 
 /* Is the letter for another partition, or must this one get it later? */
@@ -244,7 +250,7 @@ static void on_news(struct mail *mail) {
     case NEWS_TOPICS: forget_topics(c, m); break;
     case NEWS_METADATA: take_image(c, m); break;
     case NEWS_TIMERS:
-        if (p && p->state == COORD_ACTIVE) run_held_timers(p);
+        if (p && p->state == COORD_ACTIVE) run_held_timers(p, m->due_until_ms);
         break;
     }
     shard_topics_free(m->topics);

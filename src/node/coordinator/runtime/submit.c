@@ -121,7 +121,9 @@ static bool waits_for_write(struct coord_partition *p, struct coord_op *op) {
 
 static void to_partition(struct coord *c, struct coord_op *op, int32_t index) {
     struct coord_partition *p = index >= 0 && index < c->cap ? c->partitions[index] : NULL;
-    if (should_look_elsewhere(p, op)) p = NULL;
+
+    /* A stop waits for a moment without a write, which busy clients would never leave. */
+    if (c->stopped || should_look_elsewhere(p, op)) p = NULL;
     if (waits_for_write(p, op)) return;
 
     int16_t error = is_busy(p) ? KERR_COORDINATOR_LOAD_IN_PROGRESS : KERR_NOT_COORDINATOR;

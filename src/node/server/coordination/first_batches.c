@@ -121,11 +121,6 @@ void first_batches_ask(struct first_batches *f, void (*verified)(struct first_ba
         return;
     }
 
-    struct request *r = f->call.request;
-    struct kstr *id = &f->call.add.id; /* it points into the connection's buffer */
-    char *copy = request_alloc(r, (size_t)id->len + 1);
-    if (id->len > 0) memcpy(copy, id->s, (size_t)id->len);
-    id->s = copy;
     f->verified = verified;
     f->call.owner = f;
     f->call.again = renew_guards;

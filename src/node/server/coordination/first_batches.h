@@ -42,7 +42,8 @@ void first_batches_init(struct first_batches *f, struct request *r, enum verific
  * log; or OE_NOMEM. */
 int first_batches_hold(struct first_batches *f, struct replica *p, const uint8_t *batch, size_t n,
                        void *owner, struct appender *tasks);
-/* Verifies all waiting batches, when their tasks are done. `verified` runs on the request's loop, perhaps
+/* Verifies all waiting batches, when their tasks are done and call.add.id no longer points into the
+ * connection's buffer. `verified` runs on the request's loop, perhaps
  * from within: it takes each batch's `err` or first_batches_error, and finally calls first_batches_free. */
 void first_batches_ask(struct first_batches *f, void (*verified)(struct first_batches *f));
 /* 0, or the coordinator's error. */

@@ -666,11 +666,24 @@ static void on_verified(struct first_batches *f) {
     after_tasks(p, end_first_batches);
 }
 
-/* From now on the coordinator's thread allocates from the request's memory, so the names are copied now, and
- * not at the end of the burst. */
+static void copy_to_arena(struct request *r, struct kstr *text) {
+    if (text->len > 0) text->s = memcpy(request_alloc(r, (size_t)text->len), text->s, (size_t)text->len);
+}
+
+/* From now on other threads allocate from the request's memory. So what points into the connection's buffer is
+ * copied now, and not at the end of the burst. */
+static void leave_buffer(struct produce *p) {
+    struct request *r = p->request;
+    detach_from_buffer(r);
+    r->detach = NULL;
+
+    copy_to_arena(r, &r->client_id);
+    copy_to_arena(r, &p->transactional_id);
+    p->first.call.add.id = p->transactional_id;
+}
+
 static void ask_coordinator(struct produce *p) {
-    detach_from_buffer(p->request);
-    p->request->detach = NULL;
+    leave_buffer(p);
     first_batches_ask(&p->first, on_verified);
 }
 
@@ -686,7 +699,7 @@ static void queue_or_hold(struct produce *p, struct replica *replica, uint8_t *b
 static void verify_or_settle(struct produce *p) {
     commit_wait_limit(&p->wait, p->timeout_ms);
     if (p->first.first)
-        ask_coordinator(p);
+        first_batches_ask(&p->first, on_verified);
     else
         commit_wait_settle(&p->wait);
 }
@@ -716,21 +729,9 @@ static void screen_batch(struct produce *p, struct replica *replica, uint8_t *by
     set_error(slot->answer, KERR_UNKNOWN_SERVER_ERROR);
 }
 
-static void copy_to_arena(struct request *r, struct kstr *text) {
-    if (text->len > 0) text->s = memcpy(request_alloc(r, (size_t)text->len), text->s, (size_t)text->len);
-}
-
-/* From now on a worker allocates from the request's memory, and the coordinator may be asked when the
- * connection's buffer has gone. */
 static void await_verdicts(struct produce *p) {
-    struct request *r = p->request;
-    detach_from_buffer(r);
-    r->detach = NULL;
-    copy_to_arena(r, &r->client_id);
-    copy_to_arena(r, &p->transactional_id);
-    p->first.call.add.id = p->transactional_id;
-
-    r->silent = !p->acks;
+    leave_buffer(p);
+    p->request->silent = !p->acks;
     screening_await(p->screening, p->timeout_ms, on_screened);
 }
 

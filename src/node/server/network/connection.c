@@ -166,10 +166,10 @@ static bool begins_small_request(const struct inbuf *b) {
     return !b || b->to - b->from < LENGTH_BYTES || get_i32(b->bytes + b->from) <= SMALL_FRAME;
 }
 
-/* One slow disk must not take the memory of all requests. */
+/* One slow disk must not take the memory of all requests. One that hangs gets no more: they are refused. */
 static bool feeds_full_queue(const struct connection *c) {
     int64_t most = c->net->node->network->request_memory.limit / DISK_QUEUES;
-    return c->writes_to && !c->in && logdir_queued_bytes(c->writes_to) > most;
+    return c->writes_to && !c->in && logdir_queued_bytes(c->writes_to) > most && !logdir_hangs(c->writes_to);
 }
 
 /* How many bytes may be read now; 0: none, memory is short. */
@@ -598,6 +598,9 @@ void connection_resume(struct connection *c) {
 void connection_leave(struct connection *c) {
     struct burst *b = burst_here();
     ASSERT(c->busy && b->connection == c);
+
+    /* A job may have finished a request meanwhile, and only sending an answer gives back its files. */
+    if (c->closing && !c->paused) send_answers(c);
 
     b->connection = c->within;
     if (c->entered_ns) c->busy_ns += clock_mono_ns() - c->entered_ns;

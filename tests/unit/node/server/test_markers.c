@@ -79,10 +79,10 @@ static void no_log_is_recovered_for_a_marker(void **state) {
     struct marker_write m = {.node = &n, .producer_id = 7, .n = 1, .slots = &slot, .done = nobody_waits};
     assert_true(log_must_be_read(log));
     prepare(&m);
-    to_log(&slot);
-    assert_int_equal(slot.error, KERR_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(find_replica(&slot), KERR_NOT_LEADER_OR_FOLLOWER);
     while (log_must_be_read(log)) usleep(100);
     prepare(&m);
+    assert_int_equal(find_replica(&slot), KERR_NONE);
     to_log(&slot);
     assert_int_equal(slot.error, KERR_NONE);
     assert_int_equal(end_at(w, 1), 2);
