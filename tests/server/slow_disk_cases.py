@@ -376,9 +376,9 @@ def metrics_while_a_disk_hangs():
             stuck = threading.Thread(target=try_to_produce, args=(broker.bootstrap, hanging))
             disk.freeze(True)
             stuck.start()
-            wait_for(lambda: not is_complete(), "values to be missing")
-            other = f'\nkafka_topic_partition_current_offset{{topic="t",partition="{1 - hanging}"}} 1\n'
-            wait_for(lambda: other in get("/metrics"), "the value of the other disk")
+            wait_for(lambda: waits_for_a_disk(broker.process.pid), "a write that hangs")
+            values = [f'\nkafka_topic_partition_current_offset{{topic="t",partition="{i}"}} 1\n' for i in range(2)]
+            wait_for(lambda: all(map(get("/metrics").__contains__, values)), "the values of both disks")
             check("live" in get("/health/live"), "the check of health")
             disk.freeze(False)
             stuck.join()

@@ -32,6 +32,7 @@
 #include "node/storage/directory/logdir.h"
 #include "node/storage/log_lock.h"
 #include "node/storage/rewinds.h"
+#include "node/storage/roll.h"
 
 enum { FIRST_BACKOFF_MS = 10, RECOVERY_MS = 100, VERIFICATION_MS = 50, RATE_MS = 1000, HELD_MS = 1000 };
 
@@ -692,7 +693,7 @@ static void handle_fetched(struct follow *f, const struct fetch_response_partiti
     int err = 0;
     ASSERT(f->state == FOLLOW_FETCHES);
 
-    log_lock(p->log);
+    log_lock_to_append(p->log);
     if (may_truncate(p->log, r)) log_await_flush(p->log);
     bool follows = still_follows(f);
     bool stale = follows && log_end_offset(p->log) != old_offset;
@@ -704,7 +705,7 @@ static void handle_fetched(struct follow *f, const struct fetch_response_partiti
         flushes = !err && f->offset > old_offset && await_flush_if_needed(f);
         flush_due = log_flush_due(p->log);
     }
-    log_unlock(p->log);
+    replica_unlock_after_append(p);
 
     if (flush_due != INT64_MAX) p->all->ops.flush_due(p->all->ops.arg, flush_due);
     charge_throttle(f, r->records.len);

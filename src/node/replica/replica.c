@@ -25,6 +25,7 @@
 #include "node/storage/repair/loss.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/log_lock.h"
+#include "node/storage/roll.h"
 
 struct replica *replica_ref(struct replica *p) {
     int before = atomic_fetch_add(&p->refs, 1);
@@ -375,6 +376,32 @@ static void end_flush(struct replica *p, int err) {
     replica_check(p);
     log_unlock(p->log);
     replica_unref(p);
+}
+
+struct roll_job {
+    struct job job; /* first */
+    struct replica *replica;
+};
+
+static void finish_rolls(struct job *j) { /* on a worker */
+    struct replica *p = ((struct roll_job *)j)->replica;
+    free(j);
+    log_write_rolls(p->log);
+    replica_unref(p);
+}
+
+void replica_unlock_after_append(struct replica *p) {
+    bool wants_job = log_wants_roll_job(p->log);
+    log_unlock(p->log);
+    if (!wants_job) return;
+
+    struct roll_job *job = xmalloc(sizeof *job);
+    *job = (struct roll_job){{.work = finish_rolls, .lane = log_dir(p->log)}, replica_ref(p)};
+    struct workers *workers = p->all->disk_workers;
+    if (workers)
+        workers_submit(workers, &job->job);
+    else
+        finish_rolls(&job->job); /* the node stops */
 }
 
 bool replica_has_flushed(const struct replica *p, int64_t offset) {

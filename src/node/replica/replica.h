@@ -211,6 +211,9 @@ void replica_repaired(struct replica *p, int64_t now_ms);
  * or the replica is gone: wakes all readers. */
 void replica_wake(struct replica *p);
 
+/* Ends a log_lock_to_append (node/storage/roll.h), and has a job finish the rolls that it has left. */
+void replica_unlock_after_append(struct replica *p);
+
 /* On the leader, after log_write_queue: moves the high watermark as far as it may, and notifies whatever
  * waits for it or for records. If flush.messages asks for the disk, the log is flushed first, once for all
  * appends that arrive in the meantime. */

@@ -65,7 +65,7 @@ static int make_directory(struct log *l) {
     return err;
 }
 
-static int add_active_segment(struct log *l, int64_t base, int64_t now_ms) {
+int log_add_active_segment(struct log *l, int64_t base, int64_t now_ms) {
     int err = segment_create(l, base);
     if (err) return err;
 
@@ -87,7 +87,7 @@ int log_prepare(struct log *l, int64_t now_ms) {
     err = make_directory(l);
     if (!err) err = identity_write(l);
     if (err) return err;
-    if (!o->count) return add_active_segment(l, o->next_offset, now_ms);
+    if (!o->count) return log_add_active_segment(l, o->next_offset, now_ms);
 
     struct segment *active = log_active(l);
     err = segment_open(l, active, true);
@@ -98,7 +98,7 @@ int log_prepare(struct log *l, int64_t now_ms) {
     return err;
 }
 
-/* ---- rolling ---- */
+/* ---- when to roll ---- */
 
 static int64_t segment_age_limit(const struct log *l) {
     const struct log_config *c = l->config;
@@ -128,71 +128,6 @@ static bool roll_due(struct log *l, uint32_t bytes, int64_t max_timestamp, int64
     int64_t first_timestamp = segment_first_timestamp(l, s, &ignored);
     int64_t age_ms = first_timestamp >= 0 ? max_timestamp - first_timestamp : now_ms - l->open->active_since;
     return age_ms > segment_age_limit(l) - l->open->jitter_ms;
-}
-
-/* Completes the indexes of the active segment, and gives back what was preallocated for it. */
-static int finish_active(struct log *l) {
-    struct segment *s = log_active(l);
-    int err = segment_index(l, s);
-    if (!err) segment_max_timestamp(l, s, &err);
-    if (!err) err = log_flush_index(l, s);
-    l->open->unpersisted = 0;
-    if (!err) err = segment_finish(l, s);
-    if (!err) err = segment_trim(l, s);
-    return err;
-}
-
-int log_roll_at(struct log *l, int64_t base, int64_t now_ms) {
-    struct log_open *o = l->open;
-    int err = log_write_queue(l, now_ms);
-    if (err) return err;
-    ASSERT(!o->queued && !o->aborts.n); /* they belong to the old segment */
-    if (base > l->end) log_exclude_readers(l);
-
-    if (o->count) {
-        ASSERT(base > log_active(l)->base && base >= l->end);
-        err = finish_active(l);
-        if (!err && base > l->end) err = checksums_allow_gap(l);
-        if (err) return err;
-        checksums_touch(l, log_active(l));
-    }
-
-    /* With a snapshot at its base, the new segment can be recovered without reading the older ones. */
-    char dir[LOG_PATH];
-    log_path(l, dir);
-    o->producers.end_offset = base;
-    bool released =
-        log_release_state(l); /* readers use only the lists of transactions, and a snapshot does not */
-    err = producers_snapshot_begin(&o->producers, log_fs(l), dir, false);
-    log_retake_state(l, released);
-    if (err) return err;
-    o->since_snapshot = 0;
-
-    o->rolled = true;
-    logdir_flush_at(l, log_flush_due(l));
-    err = add_active_segment(l, base, now_ms);
-    return err ? err : checksums_save(l);
-}
-
-int log_skip_to(struct log *l, int64_t offset, int64_t now_ms) {
-    ASSERT(offset > l->end && !l->open->queued);
-    int err = log_prepare(l, now_ms);
-    if (!err) err = log_roll_at(l, offset, now_ms);
-    if (err) return log_failed(l, err, "rolling");
-
-    l->end = l->open->next_offset = offset;
-    write_marks_note(l);
-    log_check(l);
-    return 0;
-}
-
-int log_roll(struct log *l, int64_t now_ms) {
-    int err = log_prepare(l, now_ms);
-    if (err) return log_failed(l, err, "rolling");
-    if (!log_active(l)->size && !l->open->queued) return 0;
-
-    err = log_roll_at(l, l->open->next_offset, now_ms);
-    return err ? log_failed(l, err, "rolling") : 0;
 }
 
 /* ---- the queue ---- */

@@ -87,6 +87,7 @@ void log_free_open(struct log *l) {
     ASSERT(log_is_locked(l));
     if (!o) return;
     ASSERT(!o->flushing && !o->flush_waiters && !l->is_state_released);
+    log_drop_rolls(l);
     journal_end_bypass(l);
     if (l->keys) key_notes_clear(l->keys);
     for (int i = 0; i < o->count; i++) segment_free(&o->segments[i]);

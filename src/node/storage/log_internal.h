@@ -1,12 +1,12 @@
 /* Private to storage/: the parts of a log. See log.h for the contract and the files for their parts:
- *   log.c        open, close, offsets            append.c     validate, queue, write, roll
+ *   log.c        open, close, offsets            append.c     validate, queue, write
  *   flush.c      group commit                    read.c       slices
  *   lookup.c     times                           change.c     truncate, retain
  *   recover*.c   from files to a log             segment*.c   one segment; index.c
  *   identity.c   which topic it is of            remote_part.c     a remote part; export.c
  *   open_files.c how many of them are open       writeback.c  so that a flush has little to do
  *   log_lock.c   its turn and state lock         markers.c    small files that record its state
- *   figures.c    its size while it is closed
+ *   figures.c    its size while it is closed     roll.c       from one segment to the next
  * README.md has the folders.
  *
  * Invariants of an open log, asserted by log_check:
@@ -119,6 +119,7 @@ struct log_open {
     struct log_place newest_from; /* and those from here on */
     int64_t newest_since_ms;      /* since then; monotonic */
     struct checksums checksums;
+    struct roll *rolls;     /* those that are unfinished (roll.h), the oldest first */
     uint8_t checksums_loss; /* enum checksums_loss */
     struct cond flushed;    /* with the turn */
     int flush_waiters;
@@ -148,6 +149,8 @@ struct log {
     bool is_state_released;                   /* by a writer that waits for the disk */
     _Atomic bool is_turn_busy, is_state_busy; /* a loop has waited for the present holder in vain */
     _Atomic bool reader_needs_turn;
+    bool may_defer_rolls; /* the turn was taken by log_lock_to_append */
+    bool has_roll_job;
     int32_t partition;
     struct logdir *_Atomic dir;              /* changes, with the lock, when the log is moved */
     const struct log_config *_Atomic config; /* changes with the lock, or while it must be read */
@@ -378,11 +381,21 @@ void scan_end(struct scan *c);
 /* append.c */
 /* The log has a directory and an active segment that can be written. */
 int log_prepare(struct log *l, int64_t now_ms);
+int log_add_active_segment(struct log *l, int64_t base, int64_t now_ms);
+int log_flush_index(struct log *l, struct segment *s); /* epochs first; s may be NULL */
+int log_persist(struct log *l, bool snapshot);
+/* roll.c; with the turn */
 int log_roll_at(struct log *l, int64_t base, int64_t now_ms);
 /* Moves the end of the log, which has records, up to `offset`. Errors are reported to the directory. */
 int log_skip_to(struct log *l, int64_t offset, int64_t now_ms);
-int log_flush_index(struct log *l, struct segment *s); /* epochs first; s may be NULL */
-int log_persist(struct log *l, bool snapshot);
+bool log_has_unfinished_rolls(struct log *l);
+/* Both finish them, and report errors to the directory. The second gives up the lock while it can. */
+void log_finish_rolls(struct log *l);
+void log_await_rolls(struct log *l);
+void log_drop_rolls(struct log *l); /* the log is abandoned */
+/* log_lock.c. The first is log_lock without log_await_rolls. The second returns the hold before. */
+void log_lock_beside_rolls(struct log *l);
+enum log_hold log_change_hold(struct log *l, enum log_hold hold);
 /* writeback.c; with the lock of the log, which is open. The last one releases the lock meanwhile. */
 void writeback_note(struct log *l, uint32_t bytes, int64_t now_ms);
 void writeback_cancel(struct log *l); /* a flush takes its place */

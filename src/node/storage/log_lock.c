@@ -42,37 +42,70 @@ static void lock_state(struct log *l, enum log_hold hold) {
     set_hold(l, hold);
 }
 
-void log_lock(struct log *l) {
+void log_lock_beside_rolls(struct log *l) {
     mutex_lock(&l->turn);
     lock_state(l, HOLD_PLAIN);
 }
 
-void log_lock_to_read(struct log *l) {
-    if (atomic_exchange(&l->reader_needs_turn, false))
-        log_lock(l);
-    else
-        lock_state(l, mutex_trylock(&l->turn) ? HOLD_PLAIN : HOLD_STATE_ONLY);
+void log_lock(struct log *l) {
+    log_lock_beside_rolls(l);
+    log_await_rolls(l);
 }
 
-/* Gives up the turn if it fails. */
-static bool lock_state_until(struct log *l, bool has_turn, int64_t until_ns) {
-    if (mutex_lock_until(&l->state_lock, until_ns)) {
-        set_hold(l, has_turn ? HOLD_PLAIN : HOLD_STATE_ONLY);
-        return true;
+/* With the state lock. A reader does not wait for unfinished rolls, so it must not have the turn beside
+ * them. */
+static void take_free_turn(struct log *l) {
+    if (!mutex_trylock(&l->turn)) return;
+
+    if (log_has_unfinished_rolls(l))
+        mutex_unlock(&l->turn);
+    else
+        set_hold(l, HOLD_PLAIN);
+}
+
+void log_lock_to_read(struct log *l) {
+    if (atomic_exchange(&l->reader_needs_turn, false)) {
+        log_lock(l);
+    } else {
+        lock_state(l, HOLD_STATE_ONLY);
+        take_free_turn(l);
     }
-    if (has_turn) mutex_unlock(&l->turn);
+}
+
+static int64_t begin_timed_wait(const struct log *l, int ms) {
+    if (ms > 0 && is_simulated_data(l)) sim_check_may_wait_for_data(l->name);
+    return clock_mono_ns() + ms * INT64_C(1000000);
+}
+
+/* With both mutexes. False: it has given them up, because a job has rolls to finish. */
+static bool hold_unless_rolling(struct log *l) {
+    set_hold(l, HOLD_PLAIN);
+    if (!log_has_unfinished_rolls(l)) return true;
+
+    log_unlock(l);
     return false;
 }
 
 bool log_lock_within(struct log *l, int ms) {
-    if (ms > 0 && is_simulated_data(l)) sim_check_may_wait_for_data(l->name);
-    int64_t until_ns = clock_mono_ns() + ms * INT64_C(1000000);
-    return mutex_lock_until(&l->turn, until_ns) && lock_state_until(l, true, until_ns);
+    int64_t until_ns = begin_timed_wait(l, ms);
+    while (mutex_lock_until(&l->turn, until_ns)) {
+        if (!mutex_lock_until(&l->state_lock, until_ns)) {
+            mutex_unlock(&l->turn);
+            break;
+        }
+        if (hold_unless_rolling(l)) return true;
+        if (clock_mono_ns() >= until_ns) break;
+        clock_sleep_ms(1);
+    }
+    return false;
 }
 
 bool log_lock_to_read_within(struct log *l, int ms) {
-    if (ms > 0 && is_simulated_data(l)) sim_check_may_wait_for_data(l->name);
-    return lock_state_until(l, mutex_trylock(&l->turn), clock_mono_ns() + ms * INT64_C(1000000));
+    if (!mutex_lock_until(&l->state_lock, begin_timed_wait(l, ms))) return false;
+
+    set_hold(l, HOLD_STATE_ONLY);
+    take_free_turn(l);
+    return true;
 }
 
 /* ---- loops ---- */
@@ -103,14 +136,14 @@ bool log_try_lock(struct log *l) {
         mutex_unlock(&l->turn);
         return false;
     }
-    set_hold(l, HOLD_PLAIN);
-    return true;
+    return hold_unless_rolling(l);
 }
 
 /* ---- with the lock ---- */
 
 void log_unlock(struct log *l) {
     bool has_turn = log_has_turn(l);
+    if (has_turn) l->may_defer_rolls = false;
     unlock_state(l);
     if (!has_turn) return;
 
@@ -145,9 +178,12 @@ void log_wait_for_flush_signal(struct log *l) {
     ASSERT(log_has_turn(l));
 
     o->flush_waiters++; /* the log stays open */
+    l->may_defer_rolls = false;
     unlock_state(l);
     cond_wait(&o->flushed, &l->turn);
-    lock_state(l, hold);
+    lock_state(l, HOLD_PLAIN);
+    log_await_rolls(l);
+    set_hold(l, hold);
     o->flush_waiters--;
 }
 
@@ -161,6 +197,14 @@ void log_admit_readers(struct log *l) {
 void log_exclude_readers(struct log *l) {
     ASSERT(log_is_locked(l) && log_has_turn(l));
     set_hold(l, HOLD_EXCLUDES_READERS);
+    log_finish_rolls(l);
+    l->may_defer_rolls = false;
+}
+
+enum log_hold log_change_hold(struct log *l, enum log_hold hold) {
+    enum log_hold before = l->hold;
+    set_hold(l, hold);
+    return before;
 }
 
 /* A queued batch may have begun a segment or an epoch that lies beyond the log end. */

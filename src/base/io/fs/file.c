@@ -67,8 +67,8 @@ static bool is_in_memory(int fd) {
     return !fstatfs(fd, &st) && st.f_type == TMPFS_MAGIC;
 }
 
-/* Some file systems cannot tell what is in the page cache. Then a loop leaves the read to a job, and any other
- * thread reads from the disk after all. */
+/* Some file systems cannot tell what is in the page cache. Then a loop leaves the read to a job, and any
+ * other thread reads from the disk after all. */
 static ssize_t pread_cached(int fd, void *to, size_t n, int64_t at) {
     struct iovec v = {to, n};
     ssize_t k = preadv2(fd, &v, 1, at, RWF_NOWAIT);

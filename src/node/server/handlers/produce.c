@@ -670,8 +670,8 @@ static void copy_to_arena(struct request *r, struct kstr *text) {
     if (text->len > 0) text->s = memcpy(request_alloc(r, (size_t)text->len), text->s, (size_t)text->len);
 }
 
-/* From now on other threads allocate from the request's memory. So what points into the connection's buffer is
- * copied now, and not at the end of the burst. */
+/* From now on other threads allocate from the request's memory. So what points into the connection's buffer
+ * is copied now, and not at the end of the burst. */
 static void leave_buffer(struct produce *p) {
     struct request *r = p->request;
     detach_from_buffer(r);

@@ -17,6 +17,7 @@
 #include "node/storage/journal/journal.h"
 #include "node/storage/log.h"
 #include "node/storage/log_lock.h"
+#include "node/storage/roll.h"
 
 enum { WRITTEN_TOGETHER = 64 };
 
@@ -76,7 +77,7 @@ static struct append_task *append_to_one_replica(const struct flush *f, struct a
     int queued = 0;
     bool was_refused = false;
 
-    log_lock(p->log);
+    log_lock_to_append(p->log);
     replica_open(p, loop_wall(f->net->loop)); /* a failure shows in log_append */
     log_admit_readers(p->log);
     for (; t && t->replica == p && queued < WRITTEN_TOGETHER && !was_refused; t = t->next) {
@@ -90,7 +91,7 @@ static struct append_task *append_to_one_replica(const struct flush *f, struct a
         was_refused = queued && !t->queued;
     }
     if (queued) write_queued(f, p, first, t);
-    log_unlock(p->log);
+    replica_unlock_after_append(p);
 
     return t;
 }

@@ -20,6 +20,7 @@
 #include "node/storage/directory/logdir_watch.h"
 #include "node/storage/log.h"
 #include "node/storage/log_lock.h"
+#include "node/storage/roll.h"
 
 enum { SCRATCH_LIMIT = 16 << 20 };
 
@@ -94,10 +95,10 @@ static int16_t append_locked(struct node *n, struct replica *p, struct own_appen
 int16_t own_append(struct node *n, struct replica *p, struct own_append *a, int64_t *next, bool *waits) {
     if (logdir_hangs(log_dir(p->log))) return KERR_KAFKA_STORAGE_ERROR;
 
-    log_lock(p->log);
+    log_lock_to_append(p->log);
     int16_t code = append_locked(n, p, a, next, waits);
     int64_t due = code ? INT64_MAX : log_flush_due(p->log);
-    log_unlock(p->log);
+    replica_unlock_after_append(p);
     if (n->partitions->housekeeping && due != INT64_MAX) housekeeping_due(n->partitions->housekeeping, due);
     return code;
 }

@@ -136,8 +136,8 @@ static int read_local(const struct share_take *t, struct share_part *p, int64_t 
     if (!t->on_loop) return replica_read(replica, offset, limit, bound, min_one, aborted_to, &p->slice);
 
     /* Verifying many bytes would take long, but fresh ones do not need it. */
-    int err = (limit < MANY_BYTES ? log_verify_and_read : log_read_verified)(replica->log, offset, limit, bound,
-                                                                            min_one, aborted_to, &p->slice);
+    int err = (limit < MANY_BYTES ? log_verify_and_read : log_read_verified)(
+        replica->log, offset, limit, bound, min_one, aborted_to, &p->slice);
     return err == OE_UNVERIFIED || err == OE_CORRUPT ? OE_AGAIN : err;
 }
 

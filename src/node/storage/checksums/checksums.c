@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "node/storage/directory/logdir_internal.h"
 #include "node/storage/repair/damage_internal.h"
 
@@ -255,6 +256,7 @@ static int give_up_file(struct log *l) {
 static int save_with(struct log *l, struct strbuf *entries) {
     struct checksums *checksums = &l->open->checksums;
     ASSERT(log_is_locked(l) && log_has_turn(l));
+    log_finish_rolls(l);
     checksums->touched_by_reader = false;
     if (l->on_disk && !l->deleted) add_changes(entries, l);
     bool is_needed = l->on_disk && !l->deleted && (entries->len || !checksums->size);
@@ -288,6 +290,35 @@ int checksums_save_aborts(struct log *l, const struct segment *s) {
     struct strbuf entries = no_entries();
     checksum_file_add_aborts(&entries, s->base, s->sums.aborts);
     return save_with(l, &entries);
+}
+
+/* ---- rolls ---- */
+
+bool checksums_can_take_roll(const struct log *l) {
+    const struct checksums *checksums = &l->open->checksums;
+    const struct segment *active = log_active(l);
+    bool has_other_changes = checksums->dropped.n || checksums->swap_to || !l->open->epochs.saved ||
+                             checksums->unsaved_from < active->base || active->is_changing;
+    return checksums->size && checksums->size < checksums->rewrite_at && !has_other_changes && !l->deleted;
+}
+
+uint8_t *checksums_take_roll(struct log *l, size_t *len) {
+    struct strbuf entries = no_entries();
+    for (struct segment *s = log_active(l) - 1; s <= log_active(l); s++) {
+        add_segment(&entries, l, s);
+        s->unsaved = false;
+    }
+    checksum_file_add_commit(&entries, NULL);
+
+    /* A reader may have touched an earlier segment while the new one was created. */
+    struct checksums *checksums = &l->open->checksums;
+    if (checksums->unsaved_from >= log_active(l)[-1].base) checksums->unsaved_from = INT64_MAX;
+    checksums->size += (int64_t)entries.len;
+
+    *len = entries.len;
+    uint8_t *bytes = memcpy(xmalloc(entries.len), entries.s, entries.len);
+    strbuf_free(&entries);
+    return bytes;
 }
 
 /* ---- durability ---- */

@@ -67,6 +67,11 @@ bool checksums_file_is_replaced(const struct log *l);
 /* Would the file have all leader epochs after a power cut, provided that it had them when the log was
  * opened? */
 bool checksums_have_durable_epochs(const struct log *l);
+/* For a roll that leaves its writes to a job (roll.h). The first is asked before it begins. The second comes
+ * when the new segment is there, and returns the bytes that the caller must append to the file, and free.
+ * They count as saved, but the caller adds to the sequence only when they are. */
+bool checksums_can_take_roll(const struct log *l);
+uint8_t *checksums_take_roll(struct log *l, size_t *len);
 /* Writes the sum of the segment's transaction index. */
 int checksums_save_aborts(struct log *l, const struct segment *s);
 /* Makes what was saved durable. The log need not be open. A failure takes the directory offline. [free] */

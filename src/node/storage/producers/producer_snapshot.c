@@ -434,6 +434,23 @@ int producers_snapshot_begin(struct producers *p, struct fs *fs, const char *dir
     return producers_snapshot_some(p, fs, dir);
 }
 
+bool producers_can_take_snapshot(const struct producers *p) {
+    return !p->writer && p->map.count <= 16 * SLICE;
+}
+
+uint8_t *producers_take_snapshot(struct producers *p, size_t *n, int64_t *replaced) {
+    *replaced = -1;
+    if (p->extra == p->end_offset) p->extra = -1; /* as in producers_snapshot_begin */
+    if (p->end_offset <= p->snapshot_at) return NULL;
+
+    if (producers_has_snapshot(p, p->extra)) *replaced = p->extra;
+    producers_forget_snapshot(p, p->extra);
+    producers_found_snapshot(p, p->end_offset);
+    p->extra = -1;
+    p->snapshot_at = p->end_offset;
+    return producers_serialize(p, n);
+}
+
 int producers_snapshot(struct producers *p, struct fs *fs, const char *dir, bool extra) {
     int err = 0;
     while (!err && p->writer) err = producers_snapshot_some(p, fs, dir);

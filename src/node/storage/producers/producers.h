@@ -171,6 +171,11 @@ int producers_check_snapshot(struct fs *fs, const char *dir, int64_t offset);
 bool producers_snapshot_is_intact(const uint8_t *bytes, size_t n);
 /* The bytes of a snapshot of the state, in which none is being written. The caller frees them. */
 uint8_t *producers_serialize(struct producers *p, size_t *n);
+/* For a segment that begins at end_offset, if its snapshot is small and no other one is being written.
+ * Returns the bytes, which the caller writes and frees; NULL: that snapshot exists. From now on it counts as
+ * written. *replaced: the extra snapshot that the caller deletes afterwards, or -1. */
+bool producers_can_take_snapshot(const struct producers *p);
+uint8_t *producers_take_snapshot(struct producers *p, size_t *n, int64_t *replaced);
 bool producers_has_snapshot(const struct producers *p, int64_t offset);
 void producers_forget_snapshot(struct producers *p, int64_t offset);
 

@@ -11,6 +11,7 @@ const struct recovery_row reading_rows[] = {
     {"power-cut", READ_UNFLUSHED, .with = POWER_CUT},
     /* Only the checksums had the newest epochs. */
     {"killed-without-checksums", READ_UNFLUSHED, .with = CRASHED | SUMS_LOST},
+    {"killed-in-roll", READ_ROLLED, .with = CRASHED | ROLL_UNFINISHED},
     {"left-incomplete", READ_INCOMPLETE, .with = WAS_INCOMPLETE},
     {"all-writes-present", READ_TAIL, .with = OTHERWISE},
     {0}};

@@ -43,12 +43,15 @@ enum recovery_fact {
     PREVIOUS_TORN = 1 << 27,
     PREVIOUS_SUMMED = 1 << 28, /* the checksums cover all of it */
     PREVIOUS_SHORT = 1 << 29,  /* it ends earlier than they say */
+
+    ROLL_UNFINISHED = 1 << 30, /* the checksums lack the last of several segments (roll.h) */
 };
 
 enum recovery_action {
     KEEP_AS_FOUND,
     READ_TAIL,         /* only the batches from the active segment's last index entry on */
     READ_INCOMPLETE,   /* all segments from the offset in .ottla-incomplete on */
+    READ_ROLLED,       /* those too, and all from the last one in the checksums on */
     READ_UNFLUSHED,    /* those too, and all from the one with the record before the recovery point on */
     ADD_STAND_IN,      /* an empty segment takes the place of the missing ones, which become damage */
     CUT_SEGMENTS,      /* the next segment and all later ones are put aside (aside.h) and removed */

@@ -43,6 +43,14 @@
 
 /* ---- deciding ---- */
 
+/* The base of the last segment that the checksums have; that of the first one if they have none. */
+static int64_t last_recorded_base(const struct recovery *c) {
+    const struct log *l = c->log;
+    const struct segment *s = log_active(l);
+    while (s > l->open->segments && !checksums_find_record(&c->found.checksums, s->base)) s--;
+    return s->base;
+}
+
 static uint32_t gather_facts(const struct recovery *c) {
     const struct log *l = c->log;
     const struct log_open *o = l->open;
@@ -67,6 +75,9 @@ static uint32_t gather_facts(const struct recovery *c) {
     if (c->rebuild_epochs || c->epochs_disagree) facts |= EPOCHS_WRONG;
 
     if (o->count) facts |= HAS_SEGMENTS;
+    if (o->count > 1 && c->found.checksums.lineage &&
+        !checksums_find_record(&c->found.checksums, log_active(l)->base))
+        facts |= ROLL_UNFINISHED;
     if (l->size && strcmp(l->name, METADATA_LOG) != 0) facts |= HAS_TOPIC_DATA;
     if (c->found.deleted.n) facts |= HAS_DELETIONS;
     if (c->written > l->start) facts |= HAD_RECORDS;
@@ -151,6 +162,7 @@ static int64_t unreliable_from(const struct recovery *c) {
     int64_t incomplete = c->found.incomplete ? l->damage->incomplete : INT64_MAX;
     switch (decide(c, reading_rows)) {
     case READ_UNFLUSHED: return incomplete < l->recovery_point ? incomplete : l->recovery_point - 1;
+    case READ_ROLLED: return incomplete < last_recorded_base(c) ? incomplete : last_recorded_base(c);
     case READ_INCOMPLETE: return incomplete;
     default: return INT64_MAX;
     }

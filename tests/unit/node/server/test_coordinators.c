@@ -72,10 +72,12 @@ static void change(struct fixture *f, struct record_list *l) {
     f->image = image_ref(d->after);
     delta_free(d);
     record_list_free(l);
+
+    const struct coord *c = f->thread.kinds[COORDINATOR_TXN].coord;
     do
         while (loop_deliver(f->thread.loop))
             ;
-    while (f->thread.kinds[COORDINATOR_TXN].coord->loading && !usleep(100));
+    while ((c->loading || c->writing) && !usleep(100));
 }
 
 static bool is_served(const struct fixture *f) {

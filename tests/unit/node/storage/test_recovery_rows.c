@@ -54,13 +54,16 @@ static void try_all(const struct recovery_row *rows, uint32_t promised, void (*c
 
 static void check_reading(struct decision d) {
     PROMISE(ANY(POWER_CUT) || ALL(CRASHED | SUMS_LOST), DOES(READ_UNFLUSHED));
-    PROMISE(ANY(WAS_INCOMPLETE), DOES(READ_UNFLUSHED) || DOES(READ_INCOMPLETE));
-    PROMISE(!ANY(POWER_CUT | SUMS_LOST | WAS_INCOMPLETE), DOES(READ_TAIL)); /* a start is quick */
+    PROMISE(ANY(WAS_INCOMPLETE), DOES(READ_UNFLUSHED) || DOES(READ_INCOMPLETE) || DOES(READ_ROLLED));
+    PROMISE(ALL(CRASHED | ROLL_UNFINISHED), DOES(READ_UNFLUSHED) || DOES(READ_ROLLED));
+
+    /* A start is quick. */
+    PROMISE(!ANY(POWER_CUT | SUMS_LOST | WAS_INCOMPLETE | ROLL_UNFINISHED), DOES(READ_TAIL));
     PROMISE(true, !d.row->loss);
 }
 
 static void whatever_may_be_wrong_is_read(void **state) {
-    try_all(reading_rows, POWER_CUT | WAS_INCOMPLETE, check_reading);
+    try_all(reading_rows, POWER_CUT | WAS_INCOMPLETE | ROLL_UNFINISHED, check_reading);
 }
 
 static void check_no_segment(struct decision d) {

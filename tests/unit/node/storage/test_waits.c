@@ -1,6 +1,5 @@
-/* Which functions wait for the disk, how often, and what is then durable. Network loops take a log's lock for
- * each request, so a function that waits must not hold it. On a busy disk that can take seconds, and all
- * clients of the loop would wait, too. */
+/* Which functions wait for the disk, how often, and what is then durable. Every fetch takes a log's state
+ * lock, so a function that waits must not hold it. On a busy disk that can take seconds. */
 #include <pthread.h>
 #include <sched.h>
 #include <setjmp.h>
