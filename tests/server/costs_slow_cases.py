@@ -38,14 +38,14 @@ CALLGRIND = (
     *("valgrind", "--tool=callgrind", "--vgdb=no", "--separate-threads=yes", "--dump-before=end_of_iteration"),
     *("--separate-callers=3", "--collect-systime=yes", "--compress-strings=no", "--compress-pos=no"),
 )
-PERIODIC = re.compile("relay_set_alarm|offset_times_advance")  # these functions and what they call
+PERIODIC = re.compile("move_alarm|offset_times_advance")  # these functions and what they call
 SETTINGS = {
     "num.network.threads": 1,
     "ottla.arrival.timeout.ms": 0,
     "broker.session.timeout.ms": TIMEOUT * 1000,
     "initial.broker.registration.timeout.ms": TIMEOUT * 1000,
 }
-# The relay's alarm is the only timer below 50 ms.
+# The alarm over shortcuts is the only timer below 50 ms.
 NO_ALARM = """
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -64,7 +64,7 @@ REQUESTS = {
     "Fetch that waits": {"handle_fetch", "fetch_wait_begin"},
     "Produce that wakes a Fetch": {"handle_produce", "fetch_wait_end"},
 }
-OTHER_THREADS = {"relay_take_back", "relay_pass", "relay_join", "workers_submit"}
+OTHER_THREADS = {"take_over", "workers_submit"}
 MARKS = OTHER_THREADS.union(*REQUESTS.values())
 
 Costs = dict[str, int]

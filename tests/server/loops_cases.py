@@ -166,7 +166,7 @@ class TracedNode:
         self.lock_logs_in_memory()
 
         # A traced loop is so slow that another thread would take over.
-        watch = task(self.broker, "relay")
+        watch = task(self.broker, "loop-watch")
         wait_for(lambda: self.blocked_in(watch), "the watch to sleep")
         self.signal(watch, signal.SIGUSR2)
         wait_for(lambda: (self.blocked_in(watch) or [0])[0] == PAUSE, "the watch to halt")

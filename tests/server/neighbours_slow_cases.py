@@ -20,20 +20,18 @@ from stress_cases import ALLOWED
 MB = 1 << 20
 LARGE = bytes(600_000)  # two of them do not fit into 1 MiB
 
-# A call on a segment waits while $STALLS has the file <call>-<partition>, and says so in that file. Without $ALARM the relay's alarm
-# never rings, so a loop goes on only if its thread hands it over.
+# A call on a segment waits while $STALLS has the file <call>-<partition>, and says so in that file.
 SLOW_DISK = """
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
-#include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/timerfd.h>
+#include <sys/prctl.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -92,22 +90,12 @@ int sync_file_range(int fd, off64_t at, off64_t n, unsigned how) {
     return -1;
 }
 
-static __thread int started; /* threads, since this one's last write */
-
-int pthread_create(pthread_t *thread, const pthread_attr_t *how, void *(*run)(void *), void *arg) {
-    started++;
-    return REAL(pthread_create)(thread, how, run, arg);
-}
-
 ssize_t pwritev64(int fd, const struct iovec *parts, int n, off64_t at) {
-    if (parts->iov_len > 100000) note("started-before-write", started);
-    started = 0;
+    char thread[16] = "";
+    prctl(PR_GET_NAME, thread);
+    if (parts->iov_len > 100000) note("written-by-loop", !strncmp(thread, "net-", 4));
+    stall("write", fd);
     return REAL(pwritev64)(fd, parts, n, at);
-}
-
-int timerfd_settime(int fd, int how, const struct itimerspec *to, struct itimerspec *old) {
-    int is_alarm = !to->it_value.tv_sec && to->it_value.tv_nsec < 50000000;
-    return is_alarm && !getenv("ALARM") ? 0 : REAL(timerfd_settime)(fd, how, to, old);
 }
 """
 
@@ -164,7 +152,7 @@ def first_writes_and_rolls() -> None:
 @case(seconds=200, needs=())
 def a_deletion_overtakes_a_first_write() -> None:
     """The write waits for the name of its directory, which a deleted topic still has, until its own topic is deleted too."""
-    with mock.patch.dict(os.environ, ALARM="1"), node() as (broker, c), contextlib.ExitStack() as stack:
+    with node() as (broker, c), contextlib.ExitStack() as stack:
         old, new = (stack.enter_context(wire.Connection(broker.bootstrap, seconds=TIMEOUT)) for _ in range(2))
 
         def delete() -> None:
@@ -238,34 +226,49 @@ def only_many_dirty_pages_start_the_write_back() -> None:
 
 
 @case(seconds=200, needs=())
-def only_long_batches_hand_the_loop_over() -> None:
-    """A loop without a spare thread must start one for that."""
+def only_long_batches_go_to_a_worker() -> None:
     with node() as (broker, c):
         create(c, "t", max_message_bytes=8 * MB)
         await_produce(c, "t")
-        started = Path(broker.folder, "started-before-write")
-        started.touch()
+        by_loop = Path(broker.folder, "written-by-loop")
+        by_loop.touch()
 
-        def has_spare_thread() -> bool:
-            try:
-                names = [name.read_text().strip() for name in Path(f"/proc/{broker.process.pid}/task").glob("*/comm")]
-            except OSError:  # a thread has just ended
-                return True
-            return "net-help" in names or names.count("net-0") > 1  # a new thread has its starter's name at first
-
-        def hands_over(records: bytes) -> bool:
-            equal(produce(c, "t"), 0, "a small write")
-            wait_for(lambda: not has_spare_thread(), "the loop's spare threads to end", TIMEOUT)
+        def stays_on_the_loop(records: bytes) -> bool:
             equal(error_of(c.call("Produce", 9, **produce_fields("t", records))), 0, "a large write")
-            return started.read_text().split()[-1] != "0"
+            return by_loop.read_text().split()[-1] == "1"
 
-        # Now and then a loop is also handed over because another thread holds the log's lock.
+        # On a busy machine the directory may count as slow for a while.
         plain = batch([bytes(1000)] * 1000)
-        check(not all(hands_over(plain) for _ in range(5)), "an uncompressed batch of 1 MB hands the loop over")
+        long_ones = {
+            "a large compressed batch": batch([os.urandom(200_000)], codec="gzip"),
+            "a batch of many records": batch([b""] * 50_000),
+            "an uncompressed batch of 4 MiB": batch([bytes(4 * MB)]),
+        }
+        for what, records in long_ones.items():
+            wait_for(lambda: stays_on_the_loop(plain), "the loop to write an uncompressed batch of 1 MB", TIMEOUT)
+            check(not stays_on_the_loop(records), f"{what} is written by the loop")
 
-        check(hands_over(batch([os.urandom(200_000)], codec="gzip")), "a large compressed batch keeps the loop")
-        check(hands_over(batch([b""] * 50_000)), "a batch of many records keeps the loop")
-        check(hands_over(batch([bytes(4 * MB)])), "an uncompressed batch of 4 MiB keeps the loop")
+
+@case(seconds=200, needs=())
+def a_write_that_hangs_holds_up_only_its_producers() -> None:
+    """There are more of them than their directory has threads. The partition's consumers and the node's other clients continue."""
+    with node() as (broker, c), contextlib.ExitStack() as stack:
+        create(c, "slow")
+        await_produce(c, "slow", b"before")
+        writers = [stack.enter_context(wire.Connection(broker.bootstrap, seconds=TIMEOUT)) for _ in range(300)]
+
+        with stalled(broker, "write", "slow") as flag:
+            for writer in writers:
+                for value in b"first", b"second":
+                    writer.send("Produce", 9, **produce_fields("slow", batch([value])))
+            wait_for(flag.read_text, "a write to wait for the disk", TIMEOUT)
+            create(c, "other")
+            equal(values(c, "slow"), [b"before"], "what a consumer reads meanwhile")
+
+        for writer in writers:
+            first, second = (writer.receive()["responses"][0]["partitionResponses"][0] for _ in range(2))
+            equal([first["errorCode"], second["errorCode"]], [0, 0], "a producer's answers")
+            check(first["baseOffset"] < second["baseOffset"], "a producer's batches have changed places")
 
 
 @case(seconds=200, needs=())

@@ -385,11 +385,10 @@ def metrics_while_a_disk_hangs():
             wait_for(is_complete, "all values again")
 
 
-def waits_for_a_disk(pid, thread=""):
+def waits_for_a_disk(pid):
     for task in os.listdir(f"/proc/{pid}/task"):
         with contextlib.suppress(OSError), open(f"/proc/{pid}/task/{task}/stat", encoding="utf-8") as f:
-            name, _, state = f.read().rpartition(") ")
-            if f"({thread}" in name and state[0] == "D":
+            if f.read().rpartition(") ")[2][0] == "D":
                 return True
     return False
 
@@ -499,7 +498,7 @@ def readers_pass_a_roll_that_hangs():
                 writer = threading.Thread(target=lambda to=answers: to.append(produce(broker.bootstrap, 0, value)), daemon=True)
                 disk.freeze(True)
                 writer.start()
-                wait_for(lambda: waits_for_a_disk(broker.process.pid, "net"), f"{step} to hang")
+                wait_for(lambda: waits_for_a_disk(broker.process.pid), f"{step} to hang")
 
                 equal(latest_offset(broker.bootstrap), written, f"the latest offset during {step}")
                 equal(fetch(broker.bootstrap, [0])[0] // len(value), written, f"records fetched during {step}")

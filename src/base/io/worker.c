@@ -21,13 +21,19 @@ struct workers {
     struct cond wake, ended;
     struct lane *first, **last; /* those that have jobs; they take turns */
     int threads, running, max, max_of_all;
-    bool stopping, quiet;
+    bool stopping;
+
+    /* For workers_create_quiet: threads at full priority that may yet start, and those that are idle. */
+    bool quiet;
+    int guaranteed_left, guaranteed_idle;
+    struct cond wake_guaranteed;
 };
 
 struct workers *workers_create_with_lanes(int max_threads, int lanes) {
     struct workers *w = xcalloc(1, sizeof *w);
     mutex_init(&w->lock);
     cond_init(&w->wake);
+    cond_init(&w->wake_guaranteed);
     cond_init(&w->ended);
     w->last = &w->first;
     w->max = max_threads;
@@ -39,9 +45,10 @@ struct workers *workers_create(int max_threads) {
     return workers_create_with_lanes(max_threads, LANES);
 }
 
-struct workers *workers_create_quiet(int max_threads) {
+struct workers *workers_create_quiet(int max_threads, int guaranteed) {
     struct workers *w = workers_create(max_threads);
     w->quiet = true;
+    w->guaranteed_left = guaranteed;
     return w;
 }
 
@@ -93,9 +100,16 @@ static struct lane *next_lane(struct workers *w) {
 }
 
 /* NULL when this thread should end. */
-static struct lane *await_lane(struct workers *w) {
+static struct lane *await_lane(struct workers *w, bool is_guaranteed) {
     for (struct lane *l;;) {
         if ((l = next_lane(w)) || w->stopping) return l;
+        if (is_guaranteed) {
+            w->guaranteed_idle++;
+            cond_wait(&w->wake_guaranteed, &w->lock);
+            w->guaranteed_idle--;
+            continue;
+        }
+
         int64_t until = w->threads == 1 ? INT64_MAX : clock_mono_ns() + IDLE_SECONDS * INT64_C(1000000000);
         bool in_time = cond_wait_until(&w->wake, &w->lock, until);
         if (!in_time && w->threads > 1) return next_lane(w);
@@ -114,9 +128,12 @@ static struct job *take_job(struct lane *l) {
 
 static void *run(void *arg) {
     struct workers *w = arg;
-    if (w->quiet) thread_give_way();
     mutex_lock(&w->lock);
-    for (struct lane *l; (l = await_lane(w));) {
+    bool is_guaranteed = w->guaranteed_left > 0;
+    w->guaranteed_left -= is_guaranteed;
+    if (w->quiet && !is_guaranteed) thread_give_way();
+
+    for (struct lane *l; (l = await_lane(w, is_guaranteed));) {
         struct job *j = take_job(l);
         l->running++;
         w->running++;
@@ -150,9 +167,10 @@ void workers_submit(struct workers *w, struct job *j) {
     own->last = &j->next;
     own->queued++;
     for (struct lane *l = w->first; l; l = l->next) wanted += startable(w, l);
+    if (w->guaranteed_idle) cond_signal(&w->wake_guaranteed);
     if (wanted > w->threads - w->running && w->threads < w->max_of_all)
         start_thread(w);
-    else
+    else if (wanted > w->guaranteed_idle)
         cond_signal(&w->wake);
     mutex_unlock(&w->lock);
 }
@@ -161,11 +179,13 @@ void workers_destroy(struct workers *w) {
     mutex_lock(&w->lock);
     w->stopping = true;
     cond_broadcast(&w->wake);
+    cond_broadcast(&w->wake_guaranteed);
     while (w->threads) cond_wait(&w->ended, &w->lock);
     mutex_unlock(&w->lock);
     ASSERT(!w->first);
     mutex_destroy(&w->lock);
     cond_destroy(&w->wake);
+    cond_destroy(&w->wake_guaranteed);
     cond_destroy(&w->ended);
     free(w);
 }

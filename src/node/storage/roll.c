@@ -124,7 +124,7 @@ static void give_up_rolls(struct log *l) {
 
     /* The rest says nothing against the disk. */
     if (err == OE_DESCRIPTORS || err == OE_NOSPC || err == OE_NOTFOUND) {
-        LOG_LIMITED(LOG_WARN, "storage", "%s: cannot save the indexes of segment %lld (%s): they will be rebuilt",
+        LOG_LIMITED(LOG_WARN, "storage", "%s: cannot save the indexes at %lld (%s): they will be rebuilt",
                     l->name, (long long)first->old_base, oerr_text(err));
         err = 0;
     }

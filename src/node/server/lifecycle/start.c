@@ -129,7 +129,7 @@ static void create_parts(struct node *n) {
     n->workers = workers_create(WORKERS);
     n->disk_workers = workers_create(DISK_WORKERS);
     n->disk_readers = workers_create(READERS);
-    network->handshake_workers = workers_create_quiet(machine_cores());
+    network->handshake_workers = workers_create_quiet(machine_cores(), (machine_cores() + 3) / 4);
 
     network->hosts = hosts_create(n->seed + 6);
     network->arrivals = arrivals_create(n);
