@@ -25,8 +25,8 @@ struct job {
 struct workers *workers_create(int max_threads);
 /* For lanes that come and go, such as one for each user: so many lanes may have all of their threads. */
 struct workers *workers_create_with_lanes(int max_threads, int lanes);
-/* For work that should yield, but must not starve on a busy machine: all but `guaranteed` of their threads give
- * way to all others (thread_give_way). Those are asked first, and never end. */
+/* For work that should yield, but must not starve on a busy machine: all but `guaranteed` of their threads
+ * give way to all others (thread_give_way). Those are asked first, and never end. */
 struct workers *workers_create_quiet(int max_threads, int guaranteed);
 /* Any thread. */
 void workers_submit(struct workers *w, struct job *j);

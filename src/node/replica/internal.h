@@ -26,9 +26,9 @@ struct replicas {
     int32_t node_id;
     struct replicas_ops ops;
     struct workers *workers;
-    struct workers *_Atomic disk_workers; /* for locked_work.h and rolls; NULL: the node stops */
-    struct brokers brokers;               /* control thread */
-    struct isr *isr;                      /* changes of ISRs that leaders want */
+    struct workers *disk_workers; /* for locked_work.h and rolls; NULL, set with `lock`: the node stops */
+    struct brokers brokers;       /* control thread */
+    struct isr *isr;              /* changes of ISRs that leaders want */
     struct fetchers *fetchers;
     struct remote_reader *remote; /* NULL: tiered storage is off */
     struct pace sent, fetched;    /* rate limits for throttled replicas */

@@ -397,11 +397,12 @@ void replica_unlock_after_append(struct replica *p) {
 
     struct roll_job *job = xmalloc(sizeof *job);
     *job = (struct roll_job){{.work = finish_rolls, .lane = log_dir(p->log)}, replica_ref(p)};
+    struct rwlock *shard = sharded_lock_read(&p->all->lock);
     struct workers *workers = p->all->disk_workers;
-    if (workers)
-        workers_submit(workers, &job->job);
-    else
-        finish_rolls(&job->job); /* the node stops */
+    if (workers) workers_submit(workers, &job->job);
+    rwlock_unlock(shard);
+
+    if (!workers) finish_rolls(&job->job); /* the node stops */
 }
 
 bool replica_has_flushed(const struct replica *p, int64_t offset) {
@@ -435,7 +436,7 @@ void replica_move_mark(struct replica *p) {
 
     /* R-203. A smaller min.insync.replicas does not wait for the lock, but a role before it may. The
      * configuration was read above, so if it is that new, this finds the role. */
-    if (p->leading && p->next_role) to = log_high_watermark(log);
+    if (p->leading && p->roles_due) to = log_high_watermark(log);
     if (to <= log_high_watermark(log)) {
         if (!p->watermark_held_ms && log_high_watermark(log) < log_end_offset(log))
             p->watermark_held_ms = offset_times_now();

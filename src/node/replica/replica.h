@@ -138,8 +138,10 @@ struct replica {
     struct job flush_job, recover_job;
     struct journal_waiter journal_waiter;
     /* Owned: the newest role, while a job waits for the log's lock to take it. Needs no lock. */
-    _Atomic(struct next_role *) next_role;
+    _Atomic(struct next_role *) next_role; /* the newest first */
+    _Atomic int roles_due;                 /* those that it has yet to take; leaving this node is one */
     bool has_role_job;        /* control thread: that job is not done, and later roles must not overtake it */
+    bool inspects_again;      /* control thread: a repair has been tried meanwhile */
     bool is_inspected;        /* control thread: the repairer's job for it is not done */
     int route;                /* control thread: the route over which it follows (routes.h), or -1 */
     bool removed;             /* control thread: it is in no table any more, and will be deleted */

@@ -225,24 +225,34 @@ static void tell_followers(struct replicas *rs) {
 /* ---- roles that have to wait for the log's lock ---- */
 
 struct next_role {
+    struct next_role *next;
     struct topic *topic; /* a reference */
     bool has_mirror;
     struct mirror_config mirror;
 };
 
-static void free_next_role(struct next_role *role) {
-    if (role) topic_unref(role->topic);
-    free(role);
-}
+/* None is skipped: whether an election was clean shows only in the role before it. */
+static void take_next_roles(struct replica *p, void *arg) { /* on a worker */
+    struct role_change *change = arg;
+    struct next_role *oldest = NULL;
+    for (struct next_role *role = atomic_exchange(&p->next_role, NULL), *next; role; role = next) {
+        next = role->next;
+        role->next = oldest;
+        oldest = role;
+    }
 
-static void take_next_role(struct replica *p, void *change) { /* on a worker */
-    struct next_role *role = atomic_exchange(&p->next_role, NULL);
-    const struct partition *now = topic_partition(role->topic, p->index);
-    const struct mirror_config *mirror = role->has_mirror ? &role->mirror : NULL;
+    for (struct next_role *role = oldest, *next; role; role = next) {
+        const struct mirror_config *mirror = role->has_mirror ? &role->mirror : NULL;
+        bool was_new = change->is_new;
+        p->roles_due--;
+        if (!p->deleted) *change = take_role(p, topic_partition(role->topic, p->index), mirror);
+        change->is_new |= was_new;
 
-    if (!p->deleted) *(struct role_change *)change = take_role(p, now, mirror);
-    free_next_role(role);
-    move_mark_if_leader(p); /* it has stood still while the role waited */
+        next = role->next;
+        topic_unref(role->topic);
+        free(role);
+    }
+    move_mark_if_leader(p); /* it has stood still while the roles waited */
 }
 
 static void post_role_job(struct replica *p);
@@ -255,6 +265,7 @@ static void on_role_taken(struct replica *p, void *arg) {
     if (p->next_role) post_role_job(p);
     if (p->removed) return;
 
+    if (change.is_new && rs->remote) p->store.wants_job = true; /* tiering has looked before the role came */
     tell_fetchers(rs, p, change);
     fetchers_send(rs->fetchers); /* no other change of the metadata may come for long */
     tell_followers(rs);
@@ -266,7 +277,7 @@ static void on_role_taken(struct replica *p, void *arg) {
 static void post_role_job(struct replica *p) {
     ASSERT(!p->has_role_job && p->next_role);
     p->has_role_job = true;
-    replica_post_locked(p, take_next_role, on_role_taken, xcalloc(1, sizeof(struct role_change)));
+    replica_post_locked(p, take_next_roles, on_role_taken, xcalloc(1, sizeof(struct role_change)));
 }
 
 static void take_role_later(struct replicas *rs, struct replica *p, const struct topic *after) {
@@ -279,7 +290,9 @@ static void take_role_later(struct replicas *rs, struct replica *p, const struct
     role->has_mirror = p->topic->mirror;
     if (role->has_mirror) role->mirror = *p->topic->mirror;
 
-    free_next_role(atomic_exchange(&p->next_role, role));
+    p->roles_due++;
+    role->next = p->next_role;
+    while (!atomic_compare_exchange_weak(&p->next_role, &role->next, role)) continue;
     if (!p->has_role_job) post_role_job(p);
 }
 
@@ -464,9 +477,13 @@ static void change_topic(struct replicas *rs, struct topic_change *c, const stru
 
     bool more = after->partitions_n > t->count;
     vec_each (changed, &c->partitions) {
-        if (changed->index >= t->count || own_place(rs, changed->after) < 0) continue;
+        if (changed->index >= t->count) continue;
 
         bool had = t->replicas[changed->index];
+        if (own_place(rs, changed->after) < 0) {
+            if (had) t->replicas[changed->index]->roles_due++; /* R-203, until replicas_leave */
+            continue;
+        }
         if (!had || !other_state) change_partition(rs, t, changed->index, after);
         more |= !had && t->replicas[changed->index];
     }
@@ -722,7 +739,10 @@ void replicas_quiet(struct replicas *rs) {
 }
 
 void replicas_stop(struct replicas *rs) {
+    sharded_lock_write(&rs->lock);
     rs->disk_workers = NULL;
+    sharded_lock_end_write(&rs->lock);
+
     fetchers_stop(rs->fetchers);
     isr_stop(rs->isr);
     laggards_stop(rs);

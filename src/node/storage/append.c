@@ -169,8 +169,9 @@ static void enqueue_abort(struct log_open *o, const struct txn_end *end) {
 
 /* Each batch may add an entry to the indexes, after those that an earlier write or a recovery has left. */
 static bool index_may_overflow(const struct log *l) {
-    const struct index *offsets = &log_active(l)->files->offsets;
-    return offsets->count - offsets->on_disk + (uint32_t)l->open->queued + 1 > INDEX_TAIL_MAX;
+    const struct segment_files *f = log_active(l)->files;
+    uint32_t offsets = f->offsets.count - f->offsets.on_disk, times = f->times.count - f->times.on_disk;
+    return (offsets > times ? offsets : times) + (uint32_t)l->open->queued + 1 > INDEX_TAIL_MAX;
 }
 
 static bool is_abort_marker(const uint8_t *batch, size_t n) {

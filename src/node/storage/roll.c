@@ -37,6 +37,7 @@ struct roll {
 
     struct mutex lock; /* held while it is written */
     _Atomic bool is_written;
+    bool lacks_only_checksums; /* with err */
     int err;
 };
 
@@ -66,7 +67,7 @@ static int write_file(struct fs *fs, const struct roll_write *w) {
     return err;
 }
 
-static int write_files(const struct roll *r) {
+static int write_files(struct roll *r) {
     struct fs *fs = logdir_fs(r->dir);
     int err = logdir_is_offline(r->dir) ? OE_OFFLINE : 0;
     for (int i = 0; !err && i < WRITE_CHECKSUMS; i++) err = write_file(fs, &r->writes[i]);
@@ -75,6 +76,8 @@ static int write_files(const struct roll *r) {
         err = fs_unlink(fs, r->replaced_path);
         if (err == OE_NOTFOUND) err = 0;
     }
+
+    r->lacks_only_checksums = !err;
     return err ? err : write_file(fs, &r->writes[WRITE_CHECKSUMS]);
 }
 
@@ -88,15 +91,13 @@ static void write_roll(struct roll *r) {
 
 /* ---- finishing; with the log's lock ---- */
 
-static void note_written(struct log *l, const struct roll *r) {
+static void note_indexes_written(struct log *l, const struct roll *r) {
     struct segment *old = log_find_segment(l, r->old_base);
     if (old->files && old->files->indexed) {
+        old->files->lacks_index_files = false;
         index_note_tail_written(&old->files->times);
         index_note_tail_written(&old->files->offsets);
     }
-
-    l->checksums_written++;
-    write_marks_note_checksums(l);
 }
 
 /* Leaves the log as a recovery would find it without the roll's writes: indexes are rebuilt when they are
@@ -106,8 +107,17 @@ static int give_up_writes(struct log *l, const struct roll *r) {
     char dir[LOG_PATH];
     log_path(l, dir);
 
-    if (r->replaced_path) producers_found_snapshot(producers, r->replaced_snapshot);
+    checksums_touch(l, log_find_segment(l, r->old_base));
     checksums_touch(l, log_find_segment(l, r->base));
+    if (r->lacks_only_checksums) {
+        note_indexes_written(l, r);
+        return 0;
+    }
+
+    LOG_LIMITED(LOG_WARN, "storage",
+                "%s: the indexes of segment %lld could not be saved, and will be rebuilt", l->name,
+                (long long)r->old_base);
+    if (r->replaced_path) producers_found_snapshot(producers, r->replaced_snapshot);
     int err = segment_drop_index(l, log_find_segment(l, r->old_base));
     if (!err && r->writes[WRITE_SNAPSHOT].path)
         err = producers_delete_snapshot(producers, log_fs(l), dir, r->base);
@@ -122,12 +132,8 @@ static void give_up_rolls(struct log *l) {
     o->rolls = NULL;
     o->checksums.size = first->writes[WRITE_CHECKSUMS].at;
 
-    /* The rest says nothing against the disk. */
-    if (err == OE_DESCRIPTORS || err == OE_NOSPC || err == OE_NOTFOUND) {
-        LOG_LIMITED(LOG_WARN, "storage", "%s: cannot save the indexes at %lld (%s): they will be rebuilt",
-                    l->name, (long long)first->old_base, oerr_text(err));
-        err = 0;
-    }
+    /* These say nothing against the disk. */
+    if (err == OE_DESCRIPTORS || err == OE_NOSPC || err == OE_NOTFOUND) err = 0;
     for (struct roll *r = first, *next; r; r = next) {
         next = r->next;
         if (!err) err = give_up_writes(l, r);
@@ -142,8 +148,11 @@ static void give_up_rolls(struct log *l) {
 static void collect_written(struct log *l) {
     for (struct roll *r; (r = l->open->rolls) && r->is_written && !r->err;) {
         l->open->rolls = r->next;
-        note_written(l, r);
+        note_indexes_written(l, r);
         unref_roll(r);
+
+        l->checksums_written++;
+        write_marks_note_checksums(l);
     }
 }
 
@@ -257,6 +266,17 @@ static int count_unfinished(const struct log *l) {
     return n;
 }
 
+/* Would a kill before the roll's writes do no harm? */
+static bool survives_kill(const struct log *l) {
+    const struct segment *old = log_active(l);
+
+    /* Apache Kafka believes index files that end before the recovery point's segment. */
+    if (l->recovery_point == l->end && !old->files->lacks_index_files) return false;
+
+    /* Reading the old segment again takes the snapshot at its base, and one at the log start is dropped. */
+    return !old->base || log_start_offset(l) < old->base;
+}
+
 /* Is there nothing to save but the roll itself? */
 static bool may_defer(struct log *l, int64_t base) {
     const struct log_open *o = l->open;
@@ -264,7 +284,7 @@ static bool may_defer(struct log *l, int64_t base) {
 
     const struct segment_files *f = log_active(l)->files;
     return f && f->indexed && log_active(l)->max_timestamp != NOT_KNOWN && !index_tail_full(&f->times) &&
-           checksums_can_take_roll(l) && producers_can_take_snapshot(&o->producers);
+           checksums_can_take_roll(l) && producers_can_take_snapshot(&o->producers) && survives_kill(l);
 }
 
 /* OE_AGAIN: it has not begun, and must write everything itself. */
@@ -281,6 +301,7 @@ static int roll_and_defer(struct log *l, int64_t base, int64_t now_ms) {
     /* The new segment's descriptor may be the old one's, but its indexes stay as long as they have a tail. */
     struct segment *old = log_active(l);
     if (old->max_timestamp > old->files->last_time_entry) segment_add_time(old);
+    checksums_touch(l, old);
     struct roll *r = xcalloc(1, sizeof *r);
     *r = (struct roll){.refs = 1, .dir = l->dir, .old_base = old->base, .base = base};
     mutex_init(&r->lock);

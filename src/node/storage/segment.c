@@ -172,7 +172,7 @@ int segment_create(struct log *l, int64_t base) {
 
     struct segment *s = log_add_segment(l, base);
     s->files = created.files;
-    s->files->writable = s->files->indexed = true;
+    s->files->writable = s->files->indexed = s->files->lacks_index_files = true;
     s->max_timestamp = s->max_timestamp_offset = s->first_timestamp = -1;
     s->sums.times = (struct index_sum){0, 0};
     checksums_touch(l, s);
@@ -366,6 +366,7 @@ void segment_note(uint32_t interval, struct segment *s, const uint8_t *b, uint32
 /* Makes the index's file if there is none, and appends the tail. */
 static int flush_index(struct log *l, struct segment *s, struct index *x, const char *suffix) {
     if (x->on_disk && x->on_disk == x->count) return 0;
+    s->files->lacks_index_files = false;
 
     char path[LOG_PATH];
     log_file_path(l, s->base, suffix, path);
@@ -424,7 +425,7 @@ int segment_reset_index(struct log *l, struct segment *s) {
     struct index *x[] = {&f->offsets, &f->times};
     index_close(x[0]);
     index_close(x[1]);
-    f->indexed = false;
+    f->indexed = f->lacks_index_files = false;
     for (int i = 0; i < 2; i++) {
         struct file *file = NULL;
         int err = open_file(l, s, suffixes[i], FS_WRITE | FS_CREATE | FS_TRUNC, &file);

@@ -33,6 +33,7 @@ struct segment_files {
     int64_t written;         /* the log's end after the last write to data; 0: none */
     uint32_t since_entry;    /* bytes since the last index entry */
     bool indexed;            /* the indexes are loaded */
+    bool lacks_index_files;  /* it was created, and no index has been written since */
     bool writable;           /* data */
 };
 

@@ -192,7 +192,7 @@ static void run_held_timers(struct coord_partition *p, int64_t due_until_ms) {
     p->holds_timers = false;
     for (int i = 0; i < TICKS && !p->writes && heap_has(&p->due) && p->due.key <= due_until_ms; i++) {
         coord_expire_waits(p, loop_now(p->coord->loop));
-        if (p->coord->kind->deadline(p->shard) <= due_until_ms) run_timers(p);
+        if (p->coord->kind->deadline(p->shard) <= due_until_ms + clock_ahead_ms()) run_timers(p);
         coord_partition_set_due(p);
     }
 }

@@ -404,13 +404,13 @@ static bool check_leader(struct produce *p, struct replica *replica, const struc
         reject_partition(p, a, replica_refusal(replica));
         return false;
     }
-    if (replica->refusal) {
+    if (replica->refusal && !replica->roles_due) { /* a role that is due may end it, so producers retry */
         const char *why = arena_strndup(&p->request->arena, replica->refusal, strlen(replica->refusal));
         set_error(a, KERR_POLICY_VIOLATION);
         a->error_message = why ? kstr_of(why) : KSTR_NULL;
         return false;
     }
-    if (log_is_incomplete(replica->log) || replica->store.unchecked || s->unchecked) {
+    if (log_is_incomplete(replica->log) || replica->store.unchecked || s->unchecked || replica->refusal) {
         /* No other node leads, so there is no redirect. */
         set_error(a, KERR_NOT_LEADER_OR_FOLLOWER);
         return false;

@@ -303,7 +303,7 @@ static void send_answers(struct connection *c) {
     for (struct request *r; (r = c->first) && r->done && !r->failed;) {
         if (n->measures) measure_answered(n->measures, r, now);
         if (!r->silent && dispatch_encode(r, &b->out)) {
-            c->closing = true;
+            c->closing = r->failed = true;
             burst_out_reset(b);
             return;
         }

@@ -53,7 +53,7 @@ static int16_t append_locked(struct node *n, struct replica *p, struct own_appen
         return KERR_NOT_LEADER_OR_FOLLOWER;
     /* The source of a link that is being reversed lets its open transactions end. */
     if (replica_is_read_only(p) && (replica_is_mirror(p) || !batch_is_control(a->batch)))
-        return KERR_POLICY_VIOLATION;
+        return p->roles_due ? KERR_NOT_LEADER_OR_FOLLOWER : KERR_POLICY_VIOLATION;
     int err = replica_open(p, a->now_ms);
     if (err) return kerr_of_storage(err);
     if (!replica_enough_in_sync(p)) return KERR_NOT_ENOUGH_REPLICAS;

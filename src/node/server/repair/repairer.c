@@ -122,6 +122,8 @@ static void decide_leadership(struct node *n, struct replica *p, bool steps_asid
     assignments_look(n->partitions->assignments, topic, p->index);
 }
 
+static void inspect(struct repairer *r, struct replica *p, bool tried);
+
 static void on_inspected(struct replica *p, void *arg) {
     struct inspection found = *(struct inspection *)arg;
     struct node *n = found.repairer->node;
@@ -135,10 +137,12 @@ static void on_inspected(struct replica *p, void *arg) {
     /* A follower may find its loss while it has nothing to fetch. */
     if (found.must_rebuild && !p->rebuild_notified) replicas_follow_again(n->partitions->replicas, p);
     p->rebuild_notified = found.must_rebuild;
+    if (p->inspects_again) inspect(found.repairer, p, true);
 }
 
 static void inspect(struct repairer *r, struct replica *p, bool tried) {
     const struct topic *topic = image_topic_by_id(r->node->image, &p->topic->id);
+    p->inspects_again = p->is_inspected && (tried || p->inspects_again);
     if (p->is_inspected || !topic || !topic_partition(topic, p->index)) return;
 
     struct inspection *i = xmalloc(sizeof *i);

@@ -375,15 +375,17 @@ int recovery_read_from(struct recovery *c, int64_t offset) {
     epochs_truncate_end(&o->epochs, c->epochs_end > l->end ? c->epochs_end : l->end);
     if (!o->epochs.n) c->epochs_end = 0; /* the list may begin at a log start that the crash has undone */
 
+    /* A segment's record stays as it is until it has been read, and the later ones are cut. Otherwise a
+     * recovery after another crash would take what is missing at its end for a usual gap, or its roll for
+     * finished. */
+    for (int later = i; later < o->count; later++) o->segments[later].is_changing = true;
+
     int err = logdir_begin_changes(l->dir);
     if (!err && l->trust == TRUST_FLUSHED) err = find_missing_segments(l, i);
     if (!err) err = recover_producers(l, l->end, c->now_ms, false);
 
     for (struct reading r = {.producers = true, .behind = l->end}; !err; i++) {
-        /* Its record stays as it is until the later segments are cut. Otherwise a recovery after another
-         * crash would take what is missing at its end for a usual gap. */
         int64_t base = o->segments[i].base;
-        o->segments[i].is_changing = true;
         err = recover_whole_segment(c, &o->segments[i], &r);
         if (err) break;
         l->end = o->producers.end_offset = r.end;

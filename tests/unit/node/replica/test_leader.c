@@ -676,9 +676,15 @@ static void an_epoch_without_records_outlives_an_idle_log(void **state) { /* R-2
 }
 
 /* Returns when a job that has waited for the lock is done, and the control thread has read its mail. */
+static void hold_log(struct world *w, struct replica *p) {
+    log_lock(p->log);
+    w->holds_log = true;
+}
+
 static void unlock_and_await_job(struct world *w, struct replica *p) {
     while (loop_deliver(w->control)) {}
     log_unlock(p->log);
+    w->holds_log = false;
     do
         while (!loop_deliver(w->control)) clock_sleep_ms(1);
     while (p->has_role_job);
@@ -694,7 +700,7 @@ static void a_busy_replica_takes_its_newest_role_in_a_job(void **state) {
     rs->fetchers = fetchers_create(rs, &one_thread);
 
     struct replica *p = replica_at(w, 1);
-    log_lock(p->log);
+    hold_log(w, p);
     change_partition(w, 2, NULL, -1);
     change_partition(w, 3, NULL, -1);
     assert_true(p->leads);
@@ -717,7 +723,7 @@ static void a_smaller_min_isr_does_not_overtake_a_role(void **state) {
     change_partition(w, -2, (int32_t[]){1}, 1);
 
     struct replica *p = replica_at(w, 1);
-    log_lock(p->log);
+    hold_log(w, p);
     change_partition(w, 2, (int32_t[]){2}, 1);
     leader->config.min_insync_replicas = 1;
     replicas_reconfigure(leader->rs, w->image, NULL, false);
@@ -726,6 +732,56 @@ static void a_smaller_min_isr_does_not_overtake_a_role(void **state) {
 
     unlock_and_await_job(w, p);
     assert_false(p->leads);
+}
+
+/* The replica is removed only after the configurations have changed. */
+static void a_smaller_min_isr_does_not_overtake_a_move(void **state) {
+    struct world *w = *state;
+    struct peer *leader = &w->peers[0];
+    begin(w, 3);
+    leader->config.min_insync_replicas = 2;
+    replicas_reconfigure(leader->rs, w->image, NULL, false);
+    append_some(w, 1, 1);
+    change_partition(w, -2, (int32_t[]){1}, 1);
+
+    struct record_list records;
+    struct partition_change_record moved;
+    int32_t others[] = {2, 3};
+    struct uuid directories[2] = {0};
+    record_list_init(&records);
+    partition_change_record_init(&moved);
+    moved.topic_id = topic_id;
+    moved.partition_id = 0;
+    moved.leader = 2;
+    moved.replicas = moved.isr = others;
+    moved.directories = directories;
+    moved.replicas_n = moved.isr_n = moved.directories_n = 2;
+    record_add_partition_change(&records, 1, &moved);
+
+    struct image_delta *d = delta_begin(w->image);
+    assert_int_equal(delta_replay(d, records.v[0].data, records.v[0].len, w->image->offset + 1, 3), 0);
+    delta_finish(d, WALL_MS);
+    replicas_apply(leader->rs, d);
+    leader->config.min_insync_replicas = 1;
+    replicas_reconfigure(leader->rs, d->after, NULL, false);
+    assert_int_equal(mark_at(w, 1), 0);
+
+    replicas_leave(leader->rs, d);
+    delta_free(d);
+    record_list_free(&records);
+}
+
+/* */
+static void an_unclean_election_is_seen_behind_a_role_that_waits(void **state) {
+    struct world *w = *state;
+    begin(w, 3);
+
+    struct replica *p = replica_at(w, 2);
+    hold_log(w, p);
+    change_partition(w, -2, (int32_t[]){1}, 1);
+    change_partition(w, 2, (int32_t[]){2}, 1);
+    unlock_and_await_job(w, p);
+    assert_true(p->leads && p->store.elected_uncleanly);
 }
 
 /* Its lock is never free when the control thread tries it. */
@@ -737,12 +793,12 @@ static void a_busy_leader_changes_its_isr(void **state) {
     catch_up(w);
 
     struct replica *p = replica_at(w, 1);
-    log_lock(p->log);
+    hold_log(w, p);
     assert_null(isr_change(w));
     unlock_and_await_job(w, p);
     assert_int_equal(isr_change(w)->new_isr_n, 3);
 
-    log_lock(p->log);
+    hold_log(w, p);
     answer_isr_change(w, KERR_NONE);
     assert_int_equal(p->isr_n, 2);
     unlock_and_await_job(w, p);
@@ -831,6 +887,7 @@ static void a_disk_that_hangs_keeps_nobody_waiting(void **state) {
     append_some(w, 1, 3);
     struct replica *p = replica_at(w, 1);
     is_locked = unlock = false;
+    w->holds_log = true;
     assert_int_equal(thread_start(&writer, "writer", 0, hold_lock, p->log), 0);
     while (!is_locked) usleep(100);
     w->now_ms += 2 * LAG_MS;
@@ -851,6 +908,7 @@ static void redirects_wait_also_if_the_log_that_moves_away_is_locked(void **stat
     struct thread writer;
     begin(w, 3);
     is_locked = unlock = false;
+    w->holds_log = true;
     assert_int_equal(thread_start(&writer, "writer", 0, hold_lock, replica_at(w, 1)->log), 0);
     while (!is_locked) usleep(100);
 
@@ -903,6 +961,7 @@ static void a_topic_is_replaced_while_its_disk_hangs(void **state) {
     struct log *old = replica_at(w, 1)->log;
     logdir_hold(old);
     is_locked = unlock = false;
+    w->holds_log = true;
     assert_int_equal(thread_start(&writer, "writer", 0, hold_lock, old), 0);
     while (!is_locked) usleep(100);
     sim_disk_in_machine(one->disk, &(struct sim_disk_machine){.takes = hang});
@@ -1047,6 +1106,8 @@ int main(void) {
         TEST(an_idle_log_stays_closed),
         TEST(a_busy_replica_takes_its_newest_role_in_a_job),
         TEST(a_smaller_min_isr_does_not_overtake_a_role),
+        TEST(a_smaller_min_isr_does_not_overtake_a_move),
+        TEST(an_unclean_election_is_seen_behind_a_role_that_waits),
         TEST(a_busy_leader_changes_its_isr),
         TEST(each_disk_has_fetchers_of_its_own),
         TEST(an_only_replica_that_was_opened_for_its_election_serves_all_at_once),

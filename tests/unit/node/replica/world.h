@@ -59,6 +59,7 @@ struct peer {
 struct world {
     int more_per_batch;   /* records besides the first */
     struct loop *control; /* shared by all */
+    bool holds_log;       /* the test has locked a log, so its roles wait */
     struct peer peers[NODES];
     struct image *image;
     int64_t now_ms;
@@ -103,6 +104,13 @@ HELPER void publish(struct world *w, struct record_list *l) {
     for (int i = 0; i < NODES; i++)
         if (w->peers[i].up && w->peers[i].rs) apply(w->peers[i].rs, d);
     delta_free(d);
+
+    /* A job takes the role if a worker happens to be busy with the log, as after a roll. */
+    for (int i = 0; i < NODES && !w->holds_log; i++) {
+        const struct replica *p = w->peers[i].up && w->peers[i].rs ? replica_of(w->peers[i].rs) : NULL;
+        while (p && p->has_role_job && !p->recovering)
+            if (!loop_deliver(w->control)) clock_sleep_ms(1);
+    }
 }
 
 HELPER void add_broker(struct record_list *l, int32_t id, int64_t epoch, bool fenced) {

@@ -192,6 +192,21 @@ static void a_missing_descriptor_at_any_of_them_loses_nothing(void **state) {
     }
 }
 
+/* Apache Kafka would recover only the new segment, and believe the old one's time index. */
+static void a_roll_at_the_recovery_point_completes_index_files_at_once(void **state) {
+    struct env e;
+    begin(&e);
+    append_range(&e, 0, PER_SEGMENT, log_lock);
+    log_lock(e.l);
+    assert_int_equal(segment_flush_index(e.l, log_active(e.l)), 0);
+    log_unlock(e.l);
+    assert_int_equal(log_flush(e.l, began_ms), 0);
+
+    append_range(&e, PER_SEGMENT, PER_SEGMENT + 1, log_lock_to_append);
+    assert_null(e.l->open->rolls);
+    end(&e);
+}
+
 static void appends_wait_when_too_many_rolls_are_unfinished(void **state) {
     enum { MANY = 50 * PER_SEGMENT };
     struct env e;
@@ -211,6 +226,7 @@ int main(void) {
         cmocka_unit_test(the_files_are_those_of_rolls_that_write_everything_at_once),
         cmocka_unit_test(a_kill_at_any_of_their_writes_loses_nothing),
         cmocka_unit_test(a_missing_descriptor_at_any_of_them_loses_nothing),
+        cmocka_unit_test(a_roll_at_the_recovery_point_completes_index_files_at_once),
         cmocka_unit_test(appends_wait_when_too_many_rolls_are_unfinished)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
