@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/resource.h>
 #include <cmocka.h>
 
 #include "base/io/worker.h"
@@ -70,8 +71,38 @@ static void many_lanes_that_hang_have_few_threads(void **state) {
     assert_true(most <= ALL);
 }
 
+static int own_nice;
+static _Atomic int at_own_nice;
+
+static void note_nice_and_hang(struct job *j) {
+    at_own_nice += getpriority(PRIO_PROCESS, 0) == own_nice;
+    hang(j);
+}
+
+static void only_the_guaranteed_of_quiet_threads_keep_their_priority(void **state) {
+    enum { ALL = 4, GUARANTEED = 1, GIVING_WAY = 10 };
+    own_nice = getpriority(PRIO_PROCESS, 0);
+    if (own_nice >= GIVING_WAY) skip(); /* the two kinds cannot be told apart */
+
+    struct job jobs[ALL];
+    struct workers *w = workers_create_quiet(ALL, GUARANTEED);
+    sem_init(&begun, 0, 0);
+    sem_init(&go_on, 0, 0);
+    for (int i = 0; i < ALL; i++) {
+        jobs[i] = (struct job){.work = note_nice_and_hang};
+        workers_submit(w, &jobs[i]);
+        while (sem_wait(&begun)) continue;
+    }
+
+    for (int i = 0; i < ALL; i++) sem_post(&go_on);
+    workers_destroy(w);
+    assert_int_equal(at_own_nice, GUARANTEED);
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_lane_that_hangs_holds_up_no_other),
-                                       cmocka_unit_test(many_lanes_that_hang_have_few_threads)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_lane_that_hangs_holds_up_no_other),
+        cmocka_unit_test(many_lanes_that_hang_have_few_threads),
+        cmocka_unit_test(only_the_guaranteed_of_quiet_threads_keep_their_priority)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
