@@ -160,6 +160,15 @@ static void leave_rolls_unfinished(struct env *e) {
     append_range(e, PER_SEGMENT / 2, RECORDS, log_lock_to_append);
 }
 
+/* Without its sums, damage to a segment's offsets could go unnoticed. */
+static void check_rolled_segments_have_sums(struct env *e) {
+    log_lock(e->l);
+    assert_int_equal(log_open(e->l, began_ms), 0);
+    for (struct segment *s = e->l->open->segments; s < log_active(e->l); s++)
+        assert_int_equal(s->sums.offsets.size, s->size);
+    log_unlock(e->l);
+}
+
 static void a_kill_at_any_of_their_writes_loses_nothing(void **state) {
     int n = 0;
     for (bool was_killed = true; was_killed;) {
@@ -169,6 +178,7 @@ static void a_kill_at_any_of_their_writes_loses_nothing(void **state) {
         log_write_rolls(e.l);
         was_killed = sim_disk_faulted(e.disk);
         kill_and_start(&e);
+        check_rolled_segments_have_sums(&e);
         check_log(&e, RECORDS);
         end(&e);
     }
