@@ -125,6 +125,12 @@ class TracedNode:
         self.locked = []
         self.connections = []  # open until the node ends: accepting and closing do use shared state
 
+        # Otherwise another thread takes a loop over at its first slow write.
+        watch = task(self.broker, "loop-watch")
+        wait_for(lambda: self.blocked_in(watch), "the watch to sleep")
+        self.signal(watch, signal.SIGUSR2)
+        wait_for(lambda: (self.blocked_in(watch) or [0])[0] == PAUSE, "the watch to halt")
+
     def clients(self, partitions):
         """One on each loop. Loops get new connections in turn, but which is first is not known."""
         topic_id = create_topic(self.broker, 2)
@@ -162,14 +168,24 @@ class TracedNode:
             start = ctypes.byref(ctypes.c_char.from_buffer(self.locked[-1]))
             equal(ctypes.CDLL(None).mlock(start, ctypes.c_size_t(len(self.locked[-1]))), 0, f"mlock of {path}")
 
-    def begin(self):
-        self.lock_logs_in_memory()
+    def keep_writes_on_loops(self, client):
+        """Workers write for a while after a slow write. To a loop whose clock stands, no write is slow."""
+        for loop in self.loops:
+            self.signal(loop, signal.SIGURG)
 
-        # A traced loop is so slow that another thread would take over.
-        watch = task(self.broker, "loop-watch")
-        wait_for(lambda: self.blocked_in(watch), "the watch to sleep")
-        self.signal(watch, signal.SIGUSR2)
-        wait_for(lambda: (self.blocked_in(watch) or [0])[0] == PAUSE, "the watch to halt")
+        def bytes_written():
+            return sum(int(read(f"{loop}/io").split("wchar:")[1].split()[0]) for loop in self.loops)
+
+        def a_loop_writes():
+            before = bytes_written()
+            client.pass_record(1000, self.settle)
+            return bytes_written() - before >= 1000
+
+        wait_for(a_loop_writes, "a loop to write a record itself")
+
+    def begin(self, client):
+        self.keep_writes_on_loops(client)
+        self.lock_logs_in_memory()
 
         stacks, count = self.settle(), 0
         for start, end, rights, path in self.mappings():
@@ -216,7 +232,7 @@ class TracedNode:
 
 
 @contextlib.contextmanager
-def traced_node(**settings):
+def traced_node(needs_keys=True, **settings):
     if platform.machine() != "x86_64" or len(os.sched_getaffinity(0)) < 2:
         raise Skip("it needs two cores of x86-64")
     if "san.so" in run(["ldd", ottla_binary()]):
@@ -233,7 +249,7 @@ def traced_node(**settings):
             with mock.patch.dict(os.environ, {"LD_PRELOAD": library, "TRACE_FILE": file.name}):
                 broker.start()
             try:
-                if trace.key < 0:
+                if needs_keys and trace.key < 0:
                     raise Skip("this machine has no protection keys")
                 yield TracedNode(broker, trace, library)
             finally:
@@ -253,7 +269,7 @@ def trace_usual_work(node, partitions):
     clients = node.clients(partitions)
     for client in clients * 3:  # logs are opened, sessions made, and caches filled
         work(client)
-    node.begin()
+    node.begin(clients[0])
     for client in clients:
         work(client)
 
@@ -275,7 +291,7 @@ def the_trace_finds_a_shared_partition():
 
 @case(seconds=120, needs=())
 def system_calls_of_a_request():
-    with traced_node() as node:
+    with traced_node(needs_keys=False) as node:
         client = node.clients((0, 1))[0]
         for _ in range(600):  # more than the index keeps in memory
             client.end = client.produce(10000) + 1
@@ -284,7 +300,7 @@ def system_calls_of_a_request():
             client.receive_fetch()
         for _ in range(2):
             client.pass_record(10, node.settle)
-        node.begin()
+        node.begin(client)
 
         def calls_of(work):
             """The loop's timers may wake it at any time, so waits do not count."""

@@ -4,10 +4,10 @@
  * All writable memory but the stacks gets a protection key (pkeys(7)). A traced thread denies itself that
  * key, and runs one instruction at a time. An access then faults: SIGSEGV notes the address and allows the
  * key, and the SIGTRAP after the instruction denies it again. System calls run with the key allowed. Other
- * threads are not affected. Only for x86-64.
+ * threads are not affected. Without protection keys, only the calls are counted. Only for x86-64.
  *
  * The file $TRACE_FILE is a struct trace. The test writes the ranges, sends SIGUSR1 to one thread after the
- * other, and reads the rest. SIGUSR2 stops a thread for good.
+ * other, and reads the rest. SIGUSR2 stops a thread for good, and SIGURG stops its clock.
  *
  * Linux denies the key in signal handlers, so they use only their stack, that file, and this library's
  * data. */
@@ -53,14 +53,15 @@ static unsigned pkru_at = 1;
 
 #define THREAD_LOCAL __thread __attribute__((tls_model("initial-exec")))
 static THREAD_LOCAL struct thread_trace *own;
+static THREAD_LOCAL bool clock_stands;
 static THREAD_LOCAL struct timespec last_times[CLOCK_MONOTONIC + 1];
 
-/* Time stands still for a traced thread. It is so slow that it would otherwise count as overloaded. */
+/* A traced thread is so slow that it would count as overloaded, and its disk as slow. */
 int clock_gettime(clockid_t clock, struct timespec *time) {
     if (clock != CLOCK_REALTIME && clock != CLOCK_MONOTONIC)
         return (int)syscall(SYS_clock_gettime, clock, time);
 
-    if (!own) syscall(SYS_clock_gettime, clock, &last_times[clock]);
+    if (!clock_stands) syscall(SYS_clock_gettime, clock, &last_times[clock]);
     *time = last_times[clock];
     return 0;
 }
@@ -72,6 +73,8 @@ static void system_call(long number, uint64_t a, uint64_t b, uint64_t c, uint64_
 
 /* Changes the rights that the thread has once the handler returns. */
 static void allow_key(ucontext_t *context, bool allowed) {
+    if (trace->key < 0) return;
+
     char *xsave = (char *)context->uc_mcontext.fpregs;
     uint32_t *pkru = (uint32_t *)(xsave + pkru_at), no_access = 1u << 2 * trace->key;
 
@@ -113,7 +116,7 @@ static void on_begin(int number, siginfo_t *info, void *arg) {
     if (!trace->threads) {
         handle(SIGSEGV, on_fault);
         handle(SIGTRAP, on_step);
-        for (int i = 0; trace->ranges[i].to; i++)
+        for (int i = 0; trace->key >= 0 && trace->ranges[i].to; i++)
             system_call(SYS_pkey_mprotect, trace->ranges[i].from, trace->ranges[i].to - trace->ranges[i].from,
                         PROT_READ | PROT_WRITE, (uint64_t)trace->key);
     }
@@ -125,6 +128,8 @@ static void on_begin(int number, siginfo_t *info, void *arg) {
 static void on_halt(int number, siginfo_t *info, void *arg) {
     for (;;) system_call(SYS_pause, 0, 0, 0, 0);
 }
+
+static void on_stop_clock(int number, siginfo_t *info, void *arg) { clock_stands = true; }
 
 /* Threads inherit the right to the key, so it is made before there are any. */
 __attribute__((constructor)) static void start(void) {
@@ -138,4 +143,5 @@ __attribute__((constructor)) static void start(void) {
     __cpuid_count(XSAVE_LEAF, PKRU_COMPONENT, unused, pkru_at, unused, unused);
     handle(SIGUSR1, on_begin);
     handle(SIGUSR2, on_halt);
+    handle(SIGURG, on_stop_clock);
 }
