@@ -376,12 +376,6 @@ static const struct fs_ops real_fs_ops = {real_open,  real_rename,   real_unlink
                                           real_rmdir, real_sync_dir, real_sync_all, real_list,
                                           real_stat,  real_lock,     mount_id,      real_set_mtime};
 
-void file_fetch(struct file *f, int64_t at, size_t n) {
-    char part[64 << 10];
-    for (int64_t got = 1; n && got > 0; at += got, n -= (size_t)got)
-        got = file_pread(f, part, n < sizeof part ? n : sizeof part, at);
-}
-
 static struct {
     struct fs fs, exports;
     struct space_keepers keepers;

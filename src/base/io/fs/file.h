@@ -187,8 +187,6 @@ static inline int64_t file_pread(struct file *f, void *to, size_t n, int64_t at)
 static inline bool file_is_cached(struct file *f, int64_t at, size_t n) {
     return f->ops->is_cached(f, at, n);
 }
-/* Reads the bytes into the page cache. */
-void file_fetch(struct file *f, int64_t at, size_t n);
 /* Writes all bytes, or returns an error after writing some or none. The contents of iov are undefined
  * afterwards. */
 static inline int file_pwritev(struct file *f, struct iovec *iov, int count, int64_t at) {
