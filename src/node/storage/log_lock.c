@@ -117,8 +117,9 @@ static bool lock_briefly(struct mutex *m, _Atomic bool *is_busy) {
     if (mutex_trylock(m)) return true;
     if (*is_busy) return false;
 
-    *is_busy = !mutex_lock_until(m, clock_mono_ns() + BRIEFLY_NS);
-    return !*is_busy;
+    bool is_locked = mutex_lock_until(m, clock_mono_ns() + BRIEFLY_NS);
+    if (!is_locked) *is_busy = true;
+    return is_locked;
 }
 
 bool log_try_lock_to_read(struct log *l) {

@@ -66,11 +66,10 @@ static int remove_container(void **state) {
     return system(command);
 }
 
+/* The kernel fills it. For a memset, ThreadSanitizer would take four times as much again. */
 static void fill_memory(int mebibytes) {
-    size_t bytes = (size_t)mebibytes * MIB;
-    char *memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (memory == MAP_FAILED) _exit(1);
-    memset(memory, 1, bytes);
+    int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE;
+    if (mmap(NULL, (size_t)mebibytes * MIB, PROT_READ | PROT_WRITE, flags, -1, 0) == MAP_FAILED) _exit(1);
 }
 
 static _Noreturn void answer_until_the_end(int ask, int answer) {

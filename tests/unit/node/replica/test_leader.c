@@ -896,9 +896,11 @@ static void a_disk_that_hangs_keeps_nobody_waiting(void **state) {
     assert_true(p->leads);
     unlock = true;
     thread_join(&writer);
-    while (p->leads) {
+    for (bool leads = true; leads; usleep(100)) {
         loop_deliver(w->control);
-        usleep(100);
+        log_lock(p->log);
+        leads = p->leads;
+        log_unlock(p->log);
     }
     assert_int_equal(p->leader, 2);
 }

@@ -29,6 +29,7 @@
 #include "node/replica/serve.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/repair/damage.h"
+#include "node/storage/roll.h"
 
 #define HELPER __attribute__((unused)) static
 
@@ -413,6 +414,7 @@ HELPER void take_served(struct world *w, struct follow *f, const struct serve_an
     file_unref(a->slice.file);
     r.records = (struct krecords){.p = bytes, .len = (int32_t)a->slice.len};
     follow_take(f, &r);
+    log_write_rolls(f->replica->log); /* a worker may be at them, and the disk is for one thread at a time */
     free(bytes);
 }
 
