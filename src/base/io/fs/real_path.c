@@ -42,7 +42,13 @@ int real_path_of(const char *path, char real[REAL_PATH_MAX]) {
     if (*path != '/' || snprintf(existing, sizeof existing, "%s", path) >= REAL_PATH_MAX) return OE_NOTFOUND;
 
     while (!realpath(*existing ? existing : "/", real)) {
-        if (errno != ENOENT || !*existing || real_path_exists(existing)) return OE_NOTFOUND;
+        if (errno != ENOENT || !*existing) return OE_NOTFOUND;
+
+        /* If the name exists after all, it is a link that leads nowhere, or it has just been created. */
+        if (real_path_exists(existing)) {
+            if (realpath(existing, real)) break;
+            return OE_NOTFOUND;
+        }
         *strrchr(existing, '/') = 0;
     }
     return append_parts(real, path + strlen(existing));
