@@ -36,7 +36,7 @@ names += 'wake_fetch'
 names += ['describe_audit', 'describe_clients']
 names += 'digest_logs'
 names += 'flush_transaction'
-names += ['inspect_replica', 'report_replicas']
+names += ['inspect_replica', 'report_delays', 'report_replicas']
 shapes = ['group_describe', 'share_group_state'] # like= in spec/api: structs that several APIs share
 inputs = []
 headers = ['keys.h']

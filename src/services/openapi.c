@@ -155,6 +155,8 @@ static const struct details {
     {web_log_in, "200", "{'user':'alice','password':'secret'}"},
     {web_finish_oidc, "200", "{'state':'af0ifjsldkj','code':'SplxlOBeZQQYbYS6WxSbIA'}"},
     {web_log_out, "204"},
+    {api_start_maintenance, "200", "{'force':false}"},
+    {api_stop_maintenance, "204"},
     {api_unregister_node, "204"},
     {api_rights, "200", NULL, "name"},
     {api_contents, "200", NULL, "topic"},

@@ -116,9 +116,10 @@ void sim_admin(struct sim_client *c);          /* creates, deletes and lists top
 void sim_retainer(struct sim_client *c);       /* checks the retention of tiered topics of its own */
 void sim_table_writer(struct sim_client *c);   /* writes the compacted topic of a link */
 void sim_ledger(struct sim_client *c); /* writes and checks the compacted topic of a cluster with a victim */
-void sim_examiner(struct sim_client *c); /* asks for the starts and ends of logs, and for times */
-void sim_restorer(struct sim_client *c); /* restores disks, and judges readers' positions */
-void sim_director(struct sim_client *c); /* promotes, fails over and reverses a link */
+void sim_examiner(struct sim_client *c);  /* asks for the starts and ends of logs, and for times */
+void sim_restorer(struct sim_client *c);  /* restores disks, and judges readers' positions */
+void sim_stopwatch(struct sim_client *c); /* times its writes while a broker is slow */
+void sim_director(struct sim_client *c);  /* promotes, fails over and reverses a link */
 /* Reads every record once. A missing one breaks a promise. */
 void sim_read_whole(struct sim_client *c);
 /* Creates the topic. */

@@ -14,6 +14,7 @@
 #include "sim/linked.h"
 #include "sim/secured.h"
 #include "sim/sharing.h"
+#include "sim/slowness.h"
 #include "sim/tiered_cluster.h"
 #include "sim/watch.h"
 
@@ -90,6 +91,7 @@ struct cluster {
     struct classic_group classic;
     struct secured secured;
     struct tiered_cluster tiered;
+    struct stopwatch stopwatch;
     struct member *victim; /* see sim/episodes.h; may be NULL */
     struct linked *linked; /* with the other cluster, or NULL */
     int64_t most_ahead_ms; /* the highest ahead_ms that a member has had */

@@ -102,7 +102,10 @@ static void start_clients(struct run *r, struct cluster *c) {
     start_client(r, c, "transactor", 0, sim_transactor);
     start_client(r, c, "transactor", 1, sim_transactor);
     start_client(r, c, "auditor", 0, sim_auditor);
-    if (c->members_n > 1) start_client(r, c, "operator", 0, sim_operator);
+    if (r->options->slow)
+        start_client(r, c, "stopwatch", 0, sim_stopwatch); /* the operator would disturb it */
+    else if (c->members_n > 1)
+        start_client(r, c, "operator", 0, sim_operator);
     if (c->secured.asks_for_login && !c->linked) start_client(r, c, "security", 0, sim_security_admin);
     if (c->victim) start_client(r, c, "ledger", 0, sim_ledger);
     if (c->victim) start_client(r, c, "examiner", 0, sim_examiner);
@@ -216,6 +219,8 @@ static void *conduct(void *arg) {
         clock_sleep_ms(r->options->seconds * 1000);
     else if (r->options->files)
         episodes_until(&r->trouble, until);
+    else if (r->options->slow)
+        slowness_play(&r->trouble, r->options->seconds);
     else
         trouble_until(&r->trouble, until);
 

@@ -22,6 +22,7 @@ struct sim_run_options {
     bool links;                  /* two clusters of at least three nodes, with a link */
     bool files;                  /* one cluster of at least three nodes, with the faults of sim/episodes.h */
     bool restores;               /* one cluster, with the faults and promises of sim/restorer.c */
+    bool slow;                   /* one cluster of at least three nodes, with sim/slowness.h */
     bool calm;                   /* without faults */
     bool trace;                  /* log everything to stderr */
     bool lie;                    /* the disks lie about syncs, so the run must break a promise */

@@ -23,6 +23,7 @@ static const struct {
              {"links", offsetof(struct sim_run_options, links)},
              {"files", offsetof(struct sim_run_options, files)},
              {"restores", offsetof(struct sim_run_options, restores)},
+             {"slow", offsetof(struct sim_run_options, slow)},
              {"lie", offsetof(struct sim_run_options, lie)}};
 
 /* ---- reading ---- */

@@ -321,6 +321,30 @@ def a_silenced_node_is_stopped() -> None:
         check("PartitionOffline" not in sent(scene.receiver), "what only the silenced node causes was sent")
 
 
+@incident("NodeInMaintenance")
+def a_maintenance_is_forgotten() -> None:
+    """The broker's absence is silent, but not what clients suffer from it."""
+    with Scene(3) as scene:
+        scene.ottla("topic", "create", "orders", "-p", "3", "-r", "3")
+        scene.ottla("cluster", "health", "--wait", "60")
+        scene.ottla("cluster", "maintenance", "start", "3")
+        wait_for(lambda: any(a["rule"] == "NodeInMaintenance" for a in scene.web.ask("/api/alerts")[1]["alerts"]), "it to be pending", TIMEOUT)
+        scene.none_names("LeadersUnbalanced")
+
+        scene.ottla("topic", "create", "lonely", "--assignment", "3")
+        scene.stop(3)
+        absence = {"NodeDown", "UnderReplicated", "ControllerLagging"}
+        scene.await_all(lambda findings: {f["cause"] for f in findings if f.get("silenced")} == absence, "its absence to be silenced")
+        scene.receiver.fires("PartitionOffline", topic="lonely")
+        equal(sent(scene.receiver) & {*absence, "NodeInMaintenance"}, set(), "the alerts that were sent")
+
+        scene.nodes[3].start()
+        scene.ottla("cluster", "health", "--wait", "60")
+        scene.ottla("alert", "set", "NodeInMaintenance", "threshold=0")
+        scene.follow(scene.all_name("NodeInMaintenance", why=("node", "3"), saying="forgotten", node=3))
+        scene.await_end("NodeInMaintenance")
+
+
 @incident("UnderMinIsr")
 def the_active_controller_is_silenced_and_stopped() -> None:
     """With the rules' own times, and with a second web process that was told of that node only."""

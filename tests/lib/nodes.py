@@ -23,6 +23,7 @@ class Node:
         self.folder = os.path.join(cluster.folder, str(number))
         self.data = os.path.join(self.folder, "data")
         self.log, self.process = os.path.join(self.folder, "server.log"), None
+        self.prefix = []  # words before its command
         self.log_start = 0  # where the lines of the last start begin
         os.mkdir(self.folder)
 
@@ -65,7 +66,7 @@ class Node:
             return
         with open(self.log, "ab") as log:
             self.log_start = log.tell()
-            command = [ottla_binary(), "server", self.properties]
+            command = [*self.prefix, ottla_binary(), "server", self.properties]
             environment = {"MALLOC_PERTURB_": "165", **os.environ}  # what is read after it was freed is garbage
             self.process = bound.popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
 

@@ -62,6 +62,8 @@ def a_cluster_grows_and_shrinks():
         reader.types("propose >plan")
         reader.types("balance --throttle 50m")
 
+        reader.shell(WAIT)
+        reader.types("maintenance start 2")
         reader.types("cluster decommission 4")
         stop(fourth)
         reader.types("unregister 4")
@@ -72,12 +74,13 @@ def a_cluster_grows_and_shrinks():
 def restarts_and_upgrades():
     with Reader(*PAGES) as reader:
         nodes = start_cluster(reader)
-        checks, _, waits = block("guides/operate/upgrades.md", "systemctl restart").splitlines()
+        checks, begins, _, waits, ends = block("guides/operate/upgrades.md", "systemctl restart").splitlines()
         reader.shell(f"install -Dt /etc/ottla server.properties; {checks}", host="h2")
         reader.shell(block("guides/operate/upgrades.md", "doctor --upgrade"), host="h2")
+        reader.shell(f"{WAIT}; {begins}")
         stop(nodes[2])
         reader.serve(SERVER, "h2")
-        reader.shell(waits)
+        reader.shell(f"{waits}\n{ends}")
         reader.shell(block("guides/operate/upgrades.md", "feature upgrade"))
 
         # The node that leaves is ottla's too. tests/cluster replaces real ones of Apache Kafka.

@@ -16,7 +16,7 @@ SOURCES = pathlib.Path(ROOT, "src")
 # properties of Iceberg tables, and an argument of CreateTopics.
 NOT_SETTINGS = re.compile(
     r"ottla\.(dlq\..*|delivery\.id|schedule\.(id|cancel)|writer|replay|links|replica\.reports|tiered\.mirrors|acl\.networks"
-    r"|remote\.storage\.recover|queries|connect\.[A-Z]\w+|lines|position|maintenance|probe)"
+    r"|remote\.storage\.recover|queries|connect\.[A-Z]\w+|lines|position|maintenance|probe|leader\.ranking|slow(\.\w*)?)"
 )
 
 

@@ -41,6 +41,11 @@ def restored_disks():
 
 
 @case(seconds=600, needs=())
+def slow_brokers():
+    play(4, "--slow")
+
+
+@case(seconds=600, needs=())
 def tiering():
     play(8, "--tiering")
 

@@ -62,7 +62,7 @@ CLUSTER = {
         "src/node/replica/serve.c", "    if (q->last_epoch < 0) return KERR_NONE;",
         "    if (q) return KERR_NONE;", "C"),
     "those that are not in sync are counted, too": (
-        "src/node/replica/replica.c", "{ return p->isr_n >= least_isr(p); }", "{ return p->replicas_n >= least_isr(p); }", ""),
+        "src/node/replica/replica.c", "p->isr_n >= replica_min_isr(p); }", "p->replicas_n >= replica_min_isr(p); }", ""),
     "acknowledged before the others have it": (
         "src/node/server/handlers/produce.c", "    if (all ? replica_has_committed(replica, end) :", "    if (all ||", ""),
     "a follower gives consumers what is not committed": (

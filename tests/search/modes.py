@@ -3,7 +3,7 @@
 LONG = " --seconds 600"  # ten times the usual length
 
 SIMULATOR = {
-    "": 220,
+    "": 190,
     "--nodes 1": 120,
     "--nodes 1 --clusters 3": 20,
     "--tiering": 90,
@@ -13,6 +13,7 @@ SIMULATOR = {
     "--files": 180,
     "--files --tiering": 50,
     "--restores": 126,
+    "--slow": 30,
     LONG.strip(): 7,
     "--nodes 1" + LONG: 4,
     "--tiering" + LONG: 2,

@@ -234,6 +234,8 @@ def change_replicas(v: Visitor, nodes: Nodes) -> None:
     v.change("POST /api/moves", {"moves": [move]}, "partitions.reassign m")
     wait_for(lambda: nodes[1].partitions("m")[0]["replicaNodes"] == [second, first], "the new order")
     v.change("POST /api/elections", {}, "leader.elect m")
+    v.change("PUT /api/nodes/2/maintenance", {"force": True}, "broker.config")
+    v.change("DELETE /api/nodes/2/maintenance", None, "broker.config")
 
     nodes[1].ask("CreateTopics", 7, topics=[{"name": "n", "numPartitions": -1, "replicationFactor": -1, "assignments": [{"brokerIds": [1]}]}])
     nodes[2].kill()

@@ -45,13 +45,14 @@ def read_keys(table: str) -> Iterator[Key]:
         yield Key(name, kind, flags, value, rule.startswith("in:"))
 
 
-KEYS = list(read_keys("ottla"))
+OF_THE_CLUSTER = ("ottla.leader.racks", "ottla.maintenance.x")  # they count only for all brokers: cli/leaders_slow_cases.py
+KEYS = [key for key in read_keys("ottla") if key.name not in OF_THE_CLUSTER]
 MISSPELT = ["ottla.res.read.only", "ottla.web.listener", "Ottla.rest.read.only", "listener.name.plaintext.ottla.repair.enable"]
 MISSPELT_IN_CONSOLE = ["ottla.rest.readonly", "ottla.alerts.webhook", "ottla.connect.group"]
 UNREAD_BY_CLIENTS = ["ottla.schemas.client.sasl.user", "ottla.alerts.ssl.truststore.locaton", "ottla.connect.client.request.timeout.ms",
                      "ottla.connect.client.sasl.enabled.mechanisms", "ottla.alerts.ssl.client.auth",
                      "ottla.alerts.client.sasl.oauthbearer.typo"]  # fmt: skip
-OF_TOPICS = [key.name for key in read_keys("topic")]
+OF_TOPICS = [key.name for key in read_keys("topic") if key.name not in OF_THE_CLUSTER]
 
 
 def alter(c: wire.Connection, api: str, resource: str, name: str, value: str | None, operation: int = SET) -> int:
@@ -81,6 +82,7 @@ def at_run_time() -> None:
                     equal(taken, [], f"keys that {api} takes at {address}, for the broker {resource!r}")
                 for api, resource in (("AlterConfigs", "1"), ("IncrementalAlterConfigs", "")):
                     equal([alter(c, api, resource, key.name, key.value) for key in changing], [0] * len(changing), "keys that can change")
+                equal({alter(c, "IncrementalAlterConfigs", "1", name, "1") for name in OF_THE_CLUSTER}, {INVALID_REQUEST}, "keys of the cluster")
                 check(alter(c, "IncrementalAlterConfigs", "1", "ottla.alerts.programs", "/bin/true", APPEND), "an appended value")
                 equal(alter(c, "IncrementalAlterConfigs", "1", "my.plugin.key", "x"), 0, "a key that is not ottla's")
 
@@ -132,7 +134,7 @@ def check_that_it_starts(settings: dict[str, Any], named: list[str]) -> None:
 
 def harmless_settings() -> Iterator[tuple[dict[str, Any], list[str]]]:
     """Those of nodes that worked with earlier releases, and the keys among them that need a warning."""
-    wrong = dict.fromkeys([*MISSPELT, *UNREAD_BY_CLIENTS, *OF_TOPICS, "ottla.sql.thread", "ottla.link"], "perhaps")
+    wrong = dict.fromkeys([*MISSPELT, *UNREAD_BY_CLIENTS, *OF_TOPICS, *OF_THE_CLUSTER, "ottla.sql.thread", "ottla.link"], "perhaps")
     yield {**wrong, "ottla.web.listeners": f"HTTP://127.0.0.1:{free_port()}"}, list(wrong)
     wrong = dict.fromkeys([*MISSPELT_IN_CONSOLE, "ottla.rest.read.only", "ottla.alerts.interval.ms"], "perhaps")
     yield wrong, list(wrong)

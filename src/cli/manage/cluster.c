@@ -1,5 +1,5 @@
 /* ottla cluster. This file has describe and unregister; quorum.c, leaders.c, disks.c, clients.c, health.c,
- * balance.c, decommission.c and compare.c have the other commands. */
+ * balance.c, maintenance.c, decommission.c and compare.c have the other commands. */
 #include "cli/manage/cluster.h"
 
 #include <stdio.h>
@@ -33,6 +33,7 @@ static void show(const struct cli *c, const struct describe_cluster_response *r,
     for (int32_t i = 0; i < r->brokers_n; i++) {
         const struct describe_cluster_response_describe_cluster_broker *b = &r->brokers[i];
         const char *state = inspection_broker_state(probe, b->broker_id, b->is_fenced);
+        bool is_in_maintenance = probe_has_in_maintenance(probe, b->broker_id);
 
         json_open(&j, '{');
         json_int(&j, "id", b->broker_id);
@@ -41,11 +42,18 @@ static void show(const struct cli *c, const struct describe_cluster_response *r,
         json_str(&j, "rack", b->rack);
         json_bool(&j, "fenced", b->is_fenced);
         json_text(&j, "state", state);
+        json_bool(&j, "maintenance", is_in_maintenance);
+        json_bool(&j, "slow", probe_has_as_slow(probe, b->broker_id));
         json_close(&j, '}');
         table_add(&t, "%d", b->broker_id);
         table_add(&t, "%.*s:%d", b->host.len, b->host.s, b->port);
         table_adds(&t, b->rack.len > 0 ? b->rack : KSTR("-"));
-        table_add(&t, "%s", b->is_fenced ? "fenced" : strcmp(state, "running") ? state : "active");
+        table_add(&t, "%s%s%s",
+                  b->is_fenced               ? "fenced"
+                  : strcmp(state, "running") ? state
+                                             : "active",
+                  is_in_maintenance ? ", in maintenance" : "",
+                  probe_has_as_slow(probe, b->broker_id) ? ", slow" : "");
     }
     json_close(&j, ']');
     json_close(&j, '}');
@@ -114,6 +122,8 @@ static const struct cli_option elect_options[] = {
     {0, "unclean", NULL, "elect the best available replica, even if that loses records"},
     {0, "dry-run", NULL, "with --unclean: only show what each replica holds, and what would be lost"},
     {0}};
+static const struct cli_option maintenance_options[] = {
+    {0, "force", NULL, "start even if stopping the broker would stop writes or the quorum"}, {0}};
 static const struct cli_option decommission_options[] = {
     {0, "throttle", "BYTES", "the limit in bytes per second for each broker (k, m, g)"},
     {0, "dry-run", NULL, "print what would move, in the format of ottla reassign apply"},
@@ -139,6 +149,8 @@ static const struct cli_example examples[] = {
      "force an election for a partition without a leader; records may be lost"},
     {"ottla cluster balance --dry-run", "each broker's load now, and after balancing"},
     {"ottla cluster balance --throttle 100m", "move a share of the load to a new node"},
+    {"ottla cluster maintenance start 2", "move the leaderships off broker 2, and keep them away"},
+    {"ottla cluster maintenance stop 2", "let broker 2 lead again"},
     {"ottla cluster decommission 4 --throttle 100m", "move everything off broker 4"},
     {"ottla cluster unregister 4", "remove node 4, which is permanently gone"},
     {"ottla cluster unregister-controller 4", "after remove-voter, once node 4 has stopped for good"},
@@ -173,6 +185,8 @@ static const struct cli_command commands[] = {
             -1),
     COMMAND("balance", "", "even out replicas, leaders and disks by load", cluster_balance,
             cluster_balance_options, 0, 0),
+    COMMAND("maintenance", "start|stop BROKER", "keep a broker from leading while you work on it",
+            cluster_maintenance, maintenance_options, 2, 2),
     COMMAND("decommission", "BROKER", "move a broker's replicas to the others", cluster_decommission,
             decommission_options, 1, 1),
     COMMAND("unregister", "BROKER", "unregister a broker that will not return", cluster_unregister,

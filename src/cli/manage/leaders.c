@@ -5,6 +5,7 @@
 #include "cli/manage/moves.h"
 #include "cli/output.h"
 #include "client/admin/brokers.h"
+#include "client/admin/leadership.h"
 
 enum { NOBODY = -1 };
 
@@ -58,14 +59,23 @@ int cluster_leaders(struct cli *c, struct admin *a) {
                 (size_t)r.topics[t].partitions[p].replica_nodes_n; /* r.brokers lacks brokers that are down */
     if (!status) s.v = arena_calloc(&a->arena, most + 1, sizeof *s.v);
     if (!status && !s.v) status = cli_fail("too many partitions");
+
+    struct leadership_answer answer = {0};
+    if (!status) leadership_try(a, -1, &answer);
+
     for (int32_t i = 0; !status && i < r.brokers_n; i++) share_of(&s, r.brokers[i].node_id);
-    for (int32_t t = 0; !status && t < r.topics_n; t++)
+    for (int32_t t = 0; !status && t < r.topics_n; t++) {
+        struct kstr racks = leadership_racks(&answer.told, r.topics[t].name);
         for (int32_t k = 0; k < r.topics[t].partitions_n; k++) {
             const struct metadata_response_metadata_response_partition *p = &r.topics[t].partitions[k];
             share_of(&s, p->leader_id < 0 ? NOBODY : p->leader_id)->leads++;
             for (int32_t i = 0; i < p->replica_nodes_n; i++) share_of(&s, p->replica_nodes[i])->replicas++;
-            if (p->replica_nodes_n > 0) share_of(&s, p->replica_nodes[0])->preferred++;
+
+            int32_t preferred =
+                leadership_preferred(&answer.told, racks, p->replica_nodes, p->replica_nodes_n);
+            if (preferred >= 0) share_of(&s, preferred)->preferred++;
         }
+    }
     if (!status) {
         sort_by(s.v, s.n, id);
         show_shares(c, &s);

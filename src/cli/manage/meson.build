@@ -6,5 +6,5 @@ sources += files(
   'why.c',
 )
 sources += files('balance.c', 'balance_print.c')
-sources += files('clients.c', 'compare.c', 'disks.c', 'elect_unclean.c', 'findings.c')
+sources += files('clients.c', 'compare.c', 'disks.c', 'elect_unclean.c', 'findings.c', 'maintenance.c')
 sources += files('alert_web.c', 'audit.c', 'bundle.c', 'period.c')

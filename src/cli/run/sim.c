@@ -97,14 +97,17 @@ static int check_world(const struct sim_run_options *o) {
     if (o->files && o->nodes && o->nodes < 3) return cli_wrong_usage("--files needs at least three nodes");
 
     bool has_other_world = o->tiering || o->links || o->files || o->calm || o->nodes || o->clusters > 1;
+    if (o->slow && (o->tiering || o->links || o->files || o->restores || o->calm || o->clusters > 1))
+        return cli_wrong_usage("--slow has its own cluster and faults, so only --nodes goes with it");
+    if (o->slow && o->nodes && o->nodes < 3) return cli_wrong_usage("--slow needs at least three nodes");
     if (o->restores && has_other_world)
         return cli_wrong_usage("--restores has its own cluster and faults, so no option may choose them");
     return 0;
 }
 
 static int read_script(struct cli *c, struct seeds *s, const char *path) {
-    static const char *const in_script[] = {"seconds", "nodes",    "clusters", "tiering", "links",
-                                            "files",   "restores", "calm",     "lie",     "record"};
+    static const char *const in_script[] = {"seconds",  "nodes", "clusters", "tiering", "links", "files",
+                                            "restores", "slow",  "calm",     "lie",     "record"};
     for (size_t i = 0; i < sizeof in_script / sizeof *in_script; i++)
         if (cli_has(c, in_script[i]))
             return cli_wrong_usage("--%s does not go with --script, which has its own options", in_script[i]);
@@ -157,6 +160,7 @@ static int read_options(struct cli *c, struct seeds *s) {
                                           .links = cli_has(c, "links"),
                                           .files = cli_has(c, "files"),
                                           .restores = cli_has(c, "restores"),
+                                          .slow = cli_has(c, "slow"),
                                           .calm = cli_has(c, "calm"),
                                           .trace = cli_has(c, "trace"),
                                           .lie = cli_has(c, "lie")};
@@ -200,6 +204,7 @@ static const struct cli_option options[] = {
     {0, "files", NULL, "damage, remove or roll back any file of one node, or keep that node offline"},
     {0, "restores", NULL,
      "restore the disks of brokers and the controller from snapshots, and check readers"},
+    {0, "slow", NULL, "make one broker's disk, network or process slow, and check that latency recovers"},
     {0, "record", "FILE", "write the seed's faults into a script"},
     {0, "script", "FILE", "inject only the faults of this script; seeds then choose the timing (default: 0)"},
     {'j', "jobs", "N", "seeds to run in parallel (default: 1)"},

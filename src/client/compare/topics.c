@@ -12,6 +12,7 @@
 #include "client/text/alternatives.h"
 #include "client/text/words.h"
 #include "data/subjects/registry.h"
+#include "kafka/config/leadership.h"
 #include "kafka/link/copied_configs.h"
 #include "kafka/link/state.h"
 #include "kafka/wire/kerr.h"
@@ -194,11 +195,11 @@ void compare_read_topics(struct cluster_comparison *comparison) {
 
 /* These describe a cluster's brokers and disks, so a copy has its own. No reader sees a difference. */
 static bool is_setting_of_the_brokers(struct kstr name) {
-    static const char *const beginnings[] = {"file.delete.", "flush.",      "follower.replication.",
-                                             "index.",       "internal.",   "leader.replication.",
-                                             "local.",       "min.insync.", MIRROR_KEY,
-                                             "preallocate",  "remote.",     "segment.index.",
-                                             "unclean."};
+    static const char *const beginnings[] = {"file.delete.", "flush.",        "follower.replication.",
+                                             "index.",       "internal.",     "leader.replication.",
+                                             "local.",       "min.insync.",   MIRROR_KEY,
+                                             "preallocate",  "remote.",       "segment.index.",
+                                             "unclean.",     LEADER_RACKS_KEY};
     for (size_t i = 0; i < sizeof beginnings / sizeof *beginnings; i++)
         if (kstr_begins_with(name, beginnings[i])) return true;
     return false;

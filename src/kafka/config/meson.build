@@ -3,4 +3,4 @@ sources += files(
   'jmx_exporter.c', 'jvm_options.c', 'layer.c', 'listeners.c', 'missing.c', 'node.c', 'properties.c', 'providers.c', 'quorum.c', 'text.c',
   'own.c', 'topic_config.c', 'topic_name.c',
 )
-sources += files('remote.c', 'repair.c', 'unsupported.c')
+sources += files('leadership.c', 'remote.c', 'repair.c', 'slow_mark.c', 'unsupported.c')

@@ -12,6 +12,7 @@
 #include "kafka/config/alerts.h"
 #include "kafka/config/connect.h"
 #include "kafka/config/internal.h"
+#include "kafka/config/leadership.h"
 #include "kafka/config/rest.h"
 #include "kafka/config/text.h"
 
@@ -36,7 +37,14 @@ int own_find(const char *name) {
     return family;
 }
 
-bool own_is_for_node(enum own_id id) { return !own_def(id)->internal && !own_for_web[id]; }
+/* Whichever node is the controller must find the same value, so these count only in the metadata. */
+static bool is_for_whole_cluster(enum own_id id) {
+    return id == OWN_LEADER_RACKS || id == OWN_MAINTENANCE_ANY;
+}
+
+bool own_is_for_node(enum own_id id) {
+    return !own_def(id)->internal && !own_for_web[id] && !is_for_whole_cluster(id);
+}
 
 bool own_is_for_web(const char *name) {
     int id = own_find(name);
@@ -202,10 +210,15 @@ static int check_value(enum own_id id, const char *value, struct strbuf *error) 
 
 static int check_place(enum own_id id, const char *name, enum own_place place, struct strbuf *error) {
     const struct config_def *def = &own_defs[id];
+    bool is_at_run_time = place == OWN_FOR_ONE_BROKER || place == OWN_FOR_ALL_BROKERS;
 
     if (def->internal)
         strbuf_addf(error, "%s: ottla sets this key itself; remove it", name);
-    else if (place == OWN_AT_RUN_TIME && def->mode == CONFIG_MODE_READ_ONLY)
+    else if (id == OWN_MAINTENANCE_ANY && (place != OWN_FOR_ALL_BROKERS || maintenance_broker_of(name) < 0))
+        strbuf_addf(error, "%s has no effect; use `ottla cluster maintenance start ID`", name);
+    else if (is_for_whole_cluster(id) && place != OWN_FOR_ALL_BROKERS)
+        strbuf_addf(error, "%s: a setting of the whole cluster; use `ottla config set broker default`", name);
+    else if (is_at_run_time && def->mode == CONFIG_MODE_READ_ONLY)
         strbuf_addf(error, "Cannot update these configs dynamically: [%s]", name); /* as for Kafka's keys */
     else if (place == OWN_IN_WEB && !own_for_web[id] && id != OWN_WEB_LISTENERS)
         strbuf_addf(error,
@@ -225,12 +238,12 @@ static bool is_meant_as_own(const char *name) {
 int own_check(const char *name, const char *value, enum own_place place, struct strbuf *error) {
     if (!is_meant_as_own(name)) return 0;
 
-    if (topic_config_find(name) >= 0) {
+    int id = own_find(name);
+    if (id < 0 && topic_config_find(name) >= 0) {
         strbuf_addf(error, "%s: a setting of topics; use `ottla config set topic NAME`", name);
         return OE_INVALID;
     }
 
-    int id = own_find(name);
     if (id < 0) return own_reject_unknown(name, error);
     if (own_is_unread_client_key(name)) {
         strbuf_addf(error,
@@ -282,6 +295,10 @@ int64_t config_own_number(const struct config *c, enum own_id id) {
     const char *text = config_layer_get(c->fixed, own_def(id)->name);
     int64_t value;
     return text && read_value(own_def(id), text, &value) ? value : own_default_number(id);
+}
+
+const char *config_client_rack(const struct config *c) {
+    return config_layer_get(c->fixed, own_def(OWN_CLIENT_RACK)->name) ?: config_node(c)->rack;
 }
 
 int config_own_bool(const struct config *c, const char *name, bool *value, struct strbuf *error) {

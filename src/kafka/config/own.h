@@ -18,9 +18,10 @@ bool own_is_for_web(const char *name);
 
 /* Where a key is set. */
 enum own_place {
-    OWN_IN_NODE,     /* a node's file or command line */
-    OWN_IN_WEB,      /* those of a separate `ottla web` */
-    OWN_AT_RUN_TIME, /* for one broker or for all, by AlterConfigs */
+    OWN_IN_NODE,         /* a node's file or command line */
+    OWN_IN_WEB,          /* those of a separate `ottla web` */
+    OWN_FOR_ONE_BROKER,  /* at run time, by AlterConfigs */
+    OWN_FOR_ALL_BROKERS, /* the same */
 };
 
 /* Each key that begins with "ottla." takes effect or is reported. This is the rule: the key exists, is read
@@ -45,6 +46,8 @@ int own_parse_bool(enum own_id id, const char *text, bool *value, struct strbuf 
 /* Adds "NAME: unknown setting", with the place to look it up, to *error. Returns OE_INVALID. */
 int own_reject_unknown(const char *name, struct strbuf *error);
 
+/* The rack in which the node's own readers are; NULL or "": none. It lives as long as c. */
+const char *config_client_rack(const struct config *c);
 /* A number of the node, from its file or command line. config_load has checked it. */
 int64_t config_own_number(const struct config *c, enum own_id id);
 

@@ -1,6 +1,6 @@
 #include "kafka/config/repair.h"
 
-#include <string.h>
+#include <stddef.h>
 
 #include "kafka/config/config.h"
 #include "kafka/config/own.h"
@@ -8,5 +8,8 @@
 const struct config_def *config_broker_def(const char *name) {
     int id = config_find(name);
     if (id >= 0) return config_def((enum cfg_id)id);
-    return strcmp(name, CONFIG_REPAIR_ENABLE) ? NULL : own_def(OWN_REPAIR_ENABLE);
+
+    id = own_find(name);
+    const struct config_def *own = id < 0 ? NULL : own_def((enum own_id)id);
+    return own && own->mode != CONFIG_MODE_READ_ONLY ? own : NULL;
 }

@@ -7,7 +7,8 @@
 
 #define CONFIG_REPAIR_ENABLE "ottla.repair.enable"
 
-/* The definition of a broker's key, be it Kafka's or this one; NULL: the name is not known. Static memory. */
+/* The definition of a broker's key, be it Kafka's or one of ours that may change at run time; NULL: the name
+ * is not known. Static memory. */
 const struct config_def *config_broker_def(const char *name);
 
 #endif

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hashmap.h"
 #include "base/mem.h"
 #include "node/cluster/image/image.h"
 
@@ -56,6 +57,7 @@ void brokers_apply(struct brokers *b, const struct image *image, int64_t now_ms)
         int64_t epoch = now && !now->fenced ? now->epoch : -1;
         if (epoch != atomic_load(&k->epoch)) atomic_store(&k->advanced_ms, now_ms);
         atomic_store(&k->epoch, epoch);
+        atomic_store(&k->rack, now && now->rack ? hash_bytes(now->rack, strlen(now->rack), 0) | 1 : 0);
         take_dirs(k, now);
     }
 }

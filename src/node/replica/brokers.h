@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "base/io/thread.h"
+#include "base/metrics/wait_meter.h"
 
 struct image;
 struct uuid;
@@ -27,8 +28,11 @@ struct known_broker {
     _Atomic int32_t out_of_sync;
     _Atomic int64_t advanced_ms; /* when one of those last advanced, or first had the chance to; monotonic */
     _Atomic bool tell; /* a partition has just been counted in `missing`, so the `expect` callback is due */
-    struct mutex dirs_lock; /* for the next two */
-    struct uuid *dirs;      /* its working log directories; none: it does not report them */
+    _Atomic uint64_t rack;           /* a hash of its name; 0: it has none */
+    _Atomic uint8_t slow_state;      /* enum slow_state, as far as this node heeds it (slow_followers.h) */
+    struct wait_meter confirmations; /* from an append here until its fetch shows that it has the records */
+    struct mutex dirs_lock;          /* for the next two */
+    struct uuid *dirs;               /* its working log directories; none: it does not report them */
     int32_t dirs_n;
 };
 

@@ -40,6 +40,8 @@ struct replicas {
     _Atomic bool has_refill_news;  /* mirror_take_refill_news */
     _Atomic bool can_leave_isr;    /* the metadata version lets a follower do so by itself */
     _Atomic int64_t news_until_ms; /* replicas_news_until_ms */
+    _Atomic bool hands_over;       /* slow_followers_set_handover */
+    struct wait_meter syncs;       /* flushes in partitions with several replicas */
     struct laggards {
         struct mutex lock; /* protects the list */
         /* partitions led here with a follower that may be behind; each with a reference */
@@ -94,6 +96,8 @@ int role_begin_epoch(struct replica *p, int64_t now_ms);
 
 /* ---- replica.c; with the log's lock held ---- */
 void replica_check(const struct replica *p); /* asserts its invariants */
+/* min.insync.replicas, but never more than the partition has. */
+int32_t replica_min_isr(const struct replica *p);
 /* It no longer leads; waiters get err. */
 void replica_resign(struct replica *p, int err);
 /* On the leader: moves the high watermark as far as it may, and notifies its waiters. */

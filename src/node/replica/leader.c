@@ -19,6 +19,7 @@
 #include "node/cluster/image/image.h"
 #include "node/replica/internal.h"
 #include "node/replica/isr.h"
+#include "node/replica/slow_followers.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/log.h"
 #include "node/storage/repair/loss.h"
@@ -147,8 +148,14 @@ static void report_isr_exit(const struct replica *p, const struct follower *f, i
     char text[LAG_TEXT], behind[48] = "";
     if (f->heard && end > f->end)
         snprintf(behind, sizeof behind, "; records behind: %lld", (long long)(end - f->end));
-    snprintf(text, sizeof text, "broker %d left the ISR: %s within replica.lag.time.max.ms (%lld ms)%s",
-             f->broker->id, why, (long long)lag_max_ms, behind);
+    if (f->is_left_out) {
+        cause = "too-slow";
+        snprintf(text, sizeof text, "broker %d left the ISR: it is far slower than the others%s",
+                 f->broker->id, behind);
+    } else {
+        snprintf(text, sizeof text, "broker %d left the ISR: %s within replica.lag.time.max.ms (%lld ms)%s",
+                 f->broker->id, why, (long long)lag_max_ms, behind);
+    }
 
     struct event e = event_new(EVENTS_REPLICA, cause);
     e.resource_type = ACL_TOPIC;
@@ -351,7 +358,7 @@ int64_t leading_least_end(const struct replica *p, int64_t end) {
          * watermark (Partition.maybeIncrementLeaderHW). */
         if (!f->in_isr && !f->joining) {
             if (now_ms == NEVER) now_ms = replicas_now(p->all);
-            if (!is_about_to_join(p, f, now_ms) || !is_eligible(f)) continue;
+            if (!is_about_to_join(p, f, now_ms) || !is_eligible(f) || slow_follower_stays_out(p, f)) continue;
         }
         end = f->end;
     }
@@ -453,7 +460,7 @@ static bool may_join(const struct replica *p, const struct follower *f) {
 
     /* If it became the leader now, deleted records would be back. The next answer gives it the log start. */
     if (f->log_start >= 0 && f->log_start < log_start_offset(p->log)) return false;
-    return f->end >= p->leading->epoch_start && is_eligible(f);
+    return f->end >= p->leading->epoch_start && is_eligible(f) && !slow_follower_stays_out(p, f);
 }
 
 void leading_look_for_joiners(struct replica *p) {
@@ -499,6 +506,14 @@ bool leading_look_for_laggards(struct replica *p, int64_t now_ms) {
         LOG_LIMITED(LOG_INFO, "replica", "%s: broker %d is no longer in sync: it is at offset %lld of %lld",
                     log_name(p->log), f->broker->id, (long long)f->end, (long long)end);
         f->leaving = f->lags = true;
+        f->is_left_out = false;
+        any_leaving = true;
+    }
+
+    /* Only now is it known which followers stay. */
+    for (struct follower *f = l->followers; f < l->followers + l->n; f++) {
+        if (!f->in_isr || f->leaving || !slow_follower_stays_out(p, f)) continue;
+        f->leaving = f->is_left_out = true;
         any_leaving = true;
     }
     if (!any_leaving) return any_behind;
@@ -603,12 +618,24 @@ int leading_knows(const struct replica *p, const struct follower_fetch *fetch) {
     return newest > fetch->broker_epoch ? OE_NOT_LEADER : 0;
 }
 
+/* One that only catches up would look slow. But one that is avoided must be able to show that it is not. */
+static void note_confirmation(const struct replica *p, struct follower *f, int64_t now_ms) {
+    int64_t since_ms = f->passed_ms > f->caught_up_ms ? f->passed_ms : f->caught_up_ms;
+    f->delay_ms = now_ms - since_ms;
+    if (!f->heard) return;
+
+    bool is_avoided = atomic_load_explicit(&f->broker->slow_state, memory_order_relaxed) == SLOW_AVOIDED;
+    if (f->in_isr || (is_avoided && !(p->throttled & THROTTLED_AS_LEADER)))
+        wait_meter_note(&f->broker->confirmations, now_ms - (since_ms > f->began_ms ? since_ms : f->began_ms),
+                        now_ms);
+}
+
 /* Under steady writes a follower never fetches at the log end. If it has reached the log end of its previous
  * fetch, it was caught up at the time of that fetch (Replica.updateFetchStateOrThrow). */
-static void record_fetch(struct follower *f, const struct follower_fetch *fetch, int64_t log_end) {
+static void record_fetch(const struct replica *p, struct follower *f, const struct follower_fetch *fetch,
+                         int64_t log_end) {
     if (fetch->broker_epoch != f->broker_epoch || fetch->offset < f->end) f->began_ms = fetch->now_ms;
-    if (fetch->offset > f->end)
-        f->delay_ms = fetch->now_ms - (f->passed_ms > f->caught_up_ms ? f->passed_ms : f->caught_up_ms);
+    if (fetch->offset > f->end) note_confirmation(p, f, fetch->now_ms);
 
     if (fetch->offset >= log_end) {
         if (fetch->now_ms > f->caught_up_ms) f->caught_up_ms = fetch->now_ms;
@@ -635,7 +662,7 @@ void leading_heard(struct replica *p, const struct follower_fetch *fetch) {
     ASSERT(f && fetch->offset <= log_end);
 
     int64_t old_end = f->end, old_start = f->log_start;
-    record_fetch(f, fetch, log_end);
+    record_fetch(p, f, fetch, log_end);
 
     if (f->log_start != old_start) wake_low_waiters(p);
     if (!f->in_isr && !f->joining) leading_look_for_joiners(p);

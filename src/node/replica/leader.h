@@ -37,10 +37,11 @@ struct follower {
     /* the broker epoch in which it was found to be in sync; after a later registration it may have fewer
      * records */
     int64_t joining_epoch;
-    int64_t cut_to;                     /* it has yet to follow a cut of the mirror to this offset; or -1 */
-    bool heard;                         /* it has fetched in this epoch */
-    bool start_is_current;              /* it has also named its log_start since ours last moved back */
-    bool lags;                          /* it was found to lag, and has not fetched since */
+    int64_t cut_to;        /* it has yet to follow a cut of the mirror to this offset; or -1 */
+    bool heard;            /* it has fetched in this epoch */
+    bool start_is_current; /* it has also named its log_start since ours last moved back */
+    bool lags;             /* it was found to lag, and has not fetched since */
+    bool is_left_out;      /* it last left the ISR because it is avoided, not because it lagged */
     bool missing, awaited, out_of_sync; /* it is included in these counters of its known_broker */
     bool in_isr, joining, leaving;      /* in the committed ISR; in the requested one */
     bool in_elr;
@@ -128,9 +129,9 @@ bool leading_counts_on(const struct replica *p, int32_t id);
 int32_t leading_closest(const struct replica *p, int64_t offset, bool (*is_near)(void *arg, int32_t broker),
                         void *arg);
 
-/* Requests an ISR change that removes followers that have lagged for too long (R-233) and adds those that may
- * join. False: all are in sync and at the end, so the partition need not be checked before the next
- * append. */
+/* Requests an ISR change that removes followers that have lagged for too long (R-233) or are avoided (R-239),
+ * and adds those that may join. False: all are in sync and at the end, so the partition need not be checked
+ * before the next append. */
 bool leading_look_for_laggards(struct replica *p, int64_t now_ms);
 
 /* The requested ISR: broker ids and the broker epochs that they fetched with (-1: not known), this node

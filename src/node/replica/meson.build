@@ -3,5 +3,5 @@ sources += files(
   'replica.c', 'replicas.c', 'routes.c', 'serve.c', 'unclean.c',
 )
 sources += files('compare.c', 'fetch_positions.c', 'locked_work.c', 'mirror.c', 'missed_reads.c', 'offset_times.c', 'purges.c', 'role.c', 'store_check.c')
-sources += files('cut_report.c', 'first_fetches.c')
+sources += files('cut_report.c', 'first_fetches.c', 'slow_followers.c')
 sources += files('start_over.c', 'remote/cache.c', 'remote/chunk.c', 'remote/load.c', 'remote/read.c', 'remote/search.c', 'remote/stored.c')

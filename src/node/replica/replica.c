@@ -18,6 +18,7 @@
 #include "node/replica/leader.h"
 #include "node/replica/read_lock.h"
 #include "node/replica/role.h"
+#include "node/replica/slow_followers.h"
 #include "node/replica/store_check.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/figures.h"
@@ -351,6 +352,7 @@ static void on_journal_synced(struct journal_waiter *w, int err) { /* on a worke
 static void want_flush(struct replica *p) {
     if (p->flushing) return; /* end_flush checks again */
     p->flushing = true;
+    p->flush_began_ms = p->replicas_n > 1 ? replicas_now(p->all) : 0;
     replica_ref(p);
 
     if (log_is_journaled(p->log)) {
@@ -365,6 +367,11 @@ static void want_flush(struct replica *p) {
 static void end_flush(struct replica *p, int err) {
     ASSERT(p->flushing);
     p->flushing = false;
+    if (p->flush_began_ms) {
+        int64_t now_ms = replicas_now(p->all);
+        wait_meter_note(&p->all->syncs, now_ms - p->flush_began_ms, now_ms);
+    }
+
     if (err) {
         waits_fail(&p->flushes, err);
         waits_fail(&p->commits, err);
@@ -417,12 +424,21 @@ void replica_await_disk(struct replica *p, struct commit_waiter *w) {
 
 /* ---- the high watermark ---- */
 
-static int32_t least_isr(const struct replica *p) {
+int32_t replica_min_isr(const struct replica *p) {
     int32_t wanted = log_config(p->log)->min_insync_replicas;
     return wanted < p->replicas_n ? wanted : p->replicas_n;
 }
 
-bool replica_enough_in_sync(const struct replica *p) { return p->isr_n >= least_isr(p); }
+bool replica_enough_in_sync(const struct replica *p) { return p->isr_n >= replica_min_isr(p); }
+
+bool replica_takes_acks_all(const struct replica *p) {
+    return replica_enough_in_sync(p) || p->isr_n + slow_followers_returning(p) >= replica_min_isr(p);
+}
+
+bool replica_holds_acks_1(const struct replica *p) {
+    return p->isr_n > 1 && atomic_load_explicit(&p->all->hands_over, memory_order_relaxed) &&
+           replica_enough_in_sync(p);
+}
 
 void replica_move_mark(struct replica *p) {
     struct log *log = p->log;
@@ -450,7 +466,8 @@ void replica_move_mark(struct replica *p) {
     offset_times_advance(&p->watermark_times, to, now);
     p->watermark_held_ms = to < log_end_offset(log) ? now : 0;
 
-    if (p->commits.first) waits_reached(&p->commits, to, leading_is_enough(p, least_isr(p)) ? 0 : OE_TOO_FEW);
+    if (p->commits.first)
+        waits_reached(&p->commits, to, leading_is_enough(p, replica_min_isr(p)) ? 0 : OE_TOO_FEW);
     wake_consumers(p);
 }
 

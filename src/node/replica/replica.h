@@ -135,6 +135,7 @@ struct replica {
     _Atomic uint32_t wakes; /* how often `waiters` were woken, even if there were none; wraps around */
     /* ordered by offset: one for the high watermark, one for this node's disk */
     struct commit_waits commits, flushes;
+    int64_t flush_began_ms; /* while it is `flushing`; monotonic, 0: that is not measured */
     struct job flush_job, recover_job;
     struct journal_waiter journal_waiter;
     /* Owned: the newest role, while a job waits for the log's lock to take it. Needs no lock. */
@@ -223,6 +224,12 @@ void replica_advance(struct replica *p);
 /* Are enough replicas in sync for acks=all? Never requires more than the partition has
  * (Partition.effectiveMinIsr; R-240). */
 bool replica_enough_in_sync(const struct replica *p);
+/* Are there enough, or will there be when the slow followers have returned? The write then waits for that
+ * (R-239). */
+bool replica_takes_acks_all(const struct replica *p);
+/* Must acks=1 wait like acks=all, because another replica is about to take over from this slow one
+ * (R-239)? */
+bool replica_holds_acks_1(const struct replica *p);
 /* Is the log committed up to that offset, and on this node's disk if flush.messages asks for it? If not,
  * replica_await would wait. */
 bool replica_has_committed(const struct replica *p, int64_t offset);

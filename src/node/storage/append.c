@@ -372,7 +372,7 @@ static int write_batches(struct log *l, int64_t now_ms) {
     bool released = log_release_state(l);
     int64_t began_ns = clock_mono_ns();
     int err = file_pwritev(file, iov, o->queued, s->size);
-    logdir_note_write(l->dir, began_ns, o->queued_bytes);
+    logdir_note_write(l->dir, began_ns, o->queued_bytes, kind != WRITE_METADATA);
     log_retake_state(l, released);
 
     full_disk_set_claim(claim);

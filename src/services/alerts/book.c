@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/time/duration.h"
 
 enum { RULE_NAME_MAX = 64 };
@@ -29,6 +30,7 @@ void book_init(struct book *b, uint64_t seed) {
     for (int i = 0; i < RULES; i++) b->values[i] = alert_rules[i].standard;
     hashmap_init(&b->silences, seed);
     b->web = (struct web_reports){0};
+    memset(&b->maintenance, 0, sizeof b->maintenance);
 }
 
 /* ---- silences ---- */
@@ -52,6 +54,7 @@ static void drop_silences(struct book *b, bool all, int64_t wall_ms) {
 }
 
 void book_free(struct book *b) {
+    vec_free(&b->maintenance);
     drop_silences(b, true, 0);
     hashmap_free(&b->silences);
 }
@@ -71,7 +74,24 @@ static bool covers(const struct silence *s, const struct alert *a) {
     return s->rule < 0 || (s->rule == a->rule && (!s->is_former || a->former >= FORMER_ALL));
 }
 
+void book_follow_probe(struct book *b, const struct probe_result *probe) {
+    if (!probe->reached) return;
+
+    b->maintenance.n = 0;
+    for (const struct seen_node *n = probe->nodes; n < probe->nodes + probe->nodes_n; n++)
+        if (n->is_in_maintenance) vec_push(&b->maintenance, n->id);
+}
+
+static bool is_due_to_maintenance(const struct book *b, const struct alert *a) {
+    int64_t node;
+    return alert_rules[a->rule].flags & RULE_ABSENCE &&
+           !number_parse(kstr_of(a->subject.labels[LABEL_NODE]), 0, INT32_MAX, &node) &&
+           id_list_has(b->maintenance.at, b->maintenance.n, (int32_t)node);
+}
+
 static bool is_covered(const struct book *b, const struct alert *a, int64_t wall_ms) {
+    if (is_due_to_maintenance(b, a)) return true;
+
     const struct hashmap_entry *e;
     for (size_t i = 0; (e = hashmap_next(&b->silences, &i));)
         if (!silence_has_ended(e->value, wall_ms) && covers(e->value, a)) return true;

@@ -14,9 +14,11 @@
 #define OTTLA_SERVICES_ALERTS_BOOK_H
 
 #include "base/hashmap.h"
+#include "base/vec.h"
 #include "client/state/log.h"
 #include "services/alerts/web_reports.h"
 #include "services/health/rules/former_rules.h"
+#include "services/health/survey/seen.h"
 
 enum { SILENCES_MAX = 1000, RECORD_TREE_MAX = 64 << 20 /* bytes, for json_of_record */ };
 
@@ -35,13 +37,17 @@ struct book {
     struct rule_values values[RULES];
     struct hashmap silences; /* id → struct silence */
     struct web_reports web;
+    VEC(int32_t) maintenance; /* the brokers, by the last probe */
 };
 
 void book_init(struct book *b, uint64_t seed);
 void book_free(struct book *b);
 /* Takes a record about a rule, a silence or a web process, and skips others. */
 void book_apply(struct book *b, const struct state_record *r, int64_t wall_ms);
-/* Does a silence cover the alert, or is each node that it blames silenced? */
+/* Takes over which brokers are in maintenance, unless the probe has not reached the cluster. */
+void book_follow_probe(struct book *b, const struct probe_result *probe);
+/* Does a silence cover the alert, or is each node that it blames silenced? A broker's maintenance silences
+ * only what reports its absence, and not what clients suffer from that. */
 bool book_silences(const struct book *b, const struct alert *a, int64_t wall_ms);
 /* Has an operator accepted the unclean election that the alert reports? Nothing can undo one, so a silence
  * that names both its rule and a topic says that. A wider one, as for maintenance, does not. */

@@ -112,6 +112,7 @@ void *watch_run_probes(void *arg) {
 
         publish_probe(w, prober, seen, began.mono_ms);
         end_delay_on_failure(w, &started, seen, began.mono_ms);
+        book_follow_probe(&w->book, seen);
         judge_probe(&w->judge, seen, began);
         watch_update_figures(w);
 

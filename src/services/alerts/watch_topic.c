@@ -47,8 +47,12 @@ static bool is_node_silent(void *ctx, int32_t id) {
 /* ---- reading and writing; each returns 0 or Kafka's error code ---- */
 
 static void forget_topic(struct watch *w) {
+    typeof(w->book.maintenance) maintenance = w->book.maintenance; /* it does not come from the topic */
+    w->book.maintenance = (typeof(maintenance)){0};
     book_free(&w->book);
     book_init(&w->book, clock_entropy());
+    w->book.maintenance = maintenance;
+
     alert_history_start_over(&w->history);
     for (int i = 0; i < w->senders_n; i++) ledger_start_over(&w->senders[i].ledger);
 }

@@ -38,6 +38,10 @@
           "how many records each group is behind", "Describe on each group and topic") \
     ROUTE(GET, "/api/nodes/{broker}/logs", api_node_logs, 0, \
           "the logs on the disks of a broker", "Describe on the cluster") \
+    ROUTE(PUT, "/api/nodes/{broker}/maintenance", api_start_maintenance, 0, \
+          "put a broker into maintenance", "Describe and AlterConfigs on the cluster") \
+    ROUTE(DELETE, "/api/nodes/{broker}/maintenance", api_stop_maintenance, 0, \
+          "end the maintenance of a broker", "Describe and AlterConfigs on the cluster") \
     ROUTE(DELETE, "/api/nodes/{broker}", api_unregister_node, 0, \
           "unregister a broker that will not return", "Alter on the cluster") \
     ROUTE(GET, "/api/clients", api_clients, 0, \

@@ -269,6 +269,7 @@ static const char *judge_cluster(struct inspection *in) {
     judge_init(&judge, clock_entropy());
 
     if (in->probe.reached && !recall_from_watch(in, &memory)) recall_from_topic(in, &memory);
+    book_follow_probe(&memory.book, &in->probe);
     const char *failure = apply_rules(in, &judge, &memory.book);
     if (!failure && !(fill_board(in, &judge, &memory) && unknowns_gather(in, &judge)))
         failure = "there are too many alerts";

@@ -17,7 +17,8 @@ KINDS = {
     "tiered": {"remote.storage.enable": "true", "local.retention.bytes": 1},
     "bulky": {"segment.bytes": 1 << 20},
 }
-NOT_RANDOM = {key for settings in KINDS.values() for key in settings} | {"remote.log.copy.disable", "ottla.remote.storage.recover"}
+NOT_RANDOM = {key for settings in KINDS.values() for key in settings}
+NOT_RANDOM |= {"remote.log.copy.disable", "ottla.remote.storage.recover", "ottla.leader.racks"}
 ONLY_TYPED = re.compile(r".*\.(validation|strategy)|ottla\.invalid\.records")
 NOT_BULKY = {"internal.segment.bytes", "max.message.bytes", "preallocate"}
 

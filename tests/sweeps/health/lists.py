@@ -19,7 +19,7 @@ VALUES = {
     r"errors\.deadletterqueue\.topic\.name.*": ["dlq.missing", "other"],
     r"ottla\.share\.backoff\.ms": ["0", "1000,2000"],
     r".*streams\.(assignor\.name|rack\.aware\.assignment\.tags)": ["sticky", "zone"],
-    r"config\.providers": [""],
+    r"config\.providers|ottla\.leader\.racks": [""],  # these clusters have no racks
 }
 
 
@@ -51,7 +51,7 @@ def dynamic_settings(*files):
     text = "".join(source(f"spec/configs/{file}") for file in files)
     rows = re.findall(r"^([a-z]\S+) ([A-Z]+) (\S+) \w+ (?:dynamic|cluster)(\S*) ?(\S*)$", text, re.M)
     return {key: [value for value in extremes(key, kind, check) if str(value) != default]
-            for key, kind, default, flags, check in rows if "ignored" not in flags}  # fmt: skip
+            for key, kind, default, flags, check in rows if "ignored" not in flags and not key.endswith("*")}  # fmt: skip
 
 
 SETTINGS = {"topic": dynamic_settings("topic"), "group": dynamic_settings("group"), "broker": dynamic_settings("broker", "ottla")}

@@ -17,7 +17,7 @@ ARGUMENTS = {
     "connector create": "guests connector.class=HttpSink topics=orders SINK", "connector update": "NAME SINK",
     "schema get": "SUBJECT", "group describe": "GROUP", "group reset": "GROUP --to earliest --all-topics --execute",
     "share reset": "GROUP --to latest --topic orders --execute", "share delete": "GROUP --topic orders",
-    "txn abort": "TOPIC -p 0 --start-offset 0",
+    "txn abort": "TOPIC -p 0 --start-offset 0", "cluster maintenance": "start BROKER",
     "config describe": "broker 1 --all", "config set": "topic TOPIC retention.ms=50000", "config unset": "topic TOPIC cleanup.policy",
     "quota set": "--user team producer_byte_rate=1", "quota delete": "--user team",
     "acl why": "team read topic TOPIC", "acl grant": "accomplice admin *", "acl revoke": "team consumer orders",

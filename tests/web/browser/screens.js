@@ -246,6 +246,12 @@ tell({
     await confirm("Elect");
     await sees(/\d+ leaders? elected/);
     await link("broker 3");
+    await button("Start maintenance");
+    await page.getByRole("checkbox", { name: /^Force/ }).check();
+    await confirm("Start");
+    await sees("running, in maintenance");
+    await button("End maintenance");
+    await page.getByRole("button", { name: "Start maintenance" }).waitFor();
     await link("Decommission");
     await sees("2 partitions will change");
     await button("Start");

@@ -51,7 +51,9 @@ struct sim_host {
     int rate_ppm;       /* how much faster its clocks run than the simulation's time */
     int64_t slow_until; /* when its disk is no longer slow, in the simulation's time */
     int slow_times;
-    int boot, life; /* how often the machine, and a process, has started */
+    struct sim_slowness slowness;
+    struct sim_event stutter; /* its next pause */
+    int boot, life;           /* how often the machine, and a process, has started */
     bool up, paused;
     bool metered;   /* sim_host_meter */
     int64_t cpu_ns; /* real processor time of its tasks, if it is metered */

@@ -68,6 +68,8 @@ static void disk_takes(void *arg, bool sync) {
     struct sim *s = h->sim;
     int64_t most = s->settings.sync_ns;
     sim_note(s, sync ? 11 : 12);
+    if (h->slowness.disk_ns && !this_thread.hurries) sim_sleep_ns(h->slowness.disk_ns);
+
     bool stalls = s->now < h->slow_until && !this_thread.hurries && !random_below(&s->random, 16);
     if (!sync && !stalls) {
         sim_may_yield();
@@ -214,6 +216,21 @@ void sim_host_slow_disk(struct sim_host *h, int times, int64_t ns) {
     sim_note(h->sim, 8);
     h->slow_times = times;
     h->slow_until = h->sim->now + ns;
+}
+
+static void stutter(struct sim_event *e) {
+    struct sim_host *h = container_of(e, struct sim_host, stutter);
+    if (!h->slowness.pause_ns) return;
+
+    if (!h->paused) sim_host_pause(h, h->slowness.pause_ns);
+    sim_event_set(h->sim, &h->stutter, h->sim->now + h->slowness.pause_ns + h->slowness.pause_ns / 8);
+}
+
+void sim_host_set_slowness(struct sim_host *h, struct sim_slowness slowness) {
+    sim_note(h->sim, 13);
+    h->slowness = slowness;
+    h->stutter.happen = stutter;
+    if (slowness.pause_ns) sim_event_set(h->sim, &h->stutter, h->sim->now + 1);
 }
 
 void sim_host_jump(struct sim_host *h, int64_t ms) { h->wall_offset_ns += ms * 1000000; }

@@ -87,6 +87,14 @@ void sim_host_meter(struct sim_host *h);
 int64_t sim_host_cpu_ns(const struct sim_host *h);
 /* For a while, waiting for the host's disk takes this many times as long. */
 void sim_host_slow_disk(struct sim_host *h, int times, int64_t ns);
+/* What is added to each operation of a host's disk, and to each piece that it sends or gets. With pause_ns,
+ * its process stands still for that long, again and again, and runs only for moments. Zeros: nothing is
+ * slow. */
+struct sim_slowness {
+    int64_t disk_ns, link_ns, pause_ns;
+};
+/* It lasts until the next call, whatever happens to the host. */
+void sim_host_set_slowness(struct sim_host *h, struct sim_slowness slowness);
 /* Makes the host's wall clock jump. */
 void sim_host_jump(struct sim_host *h, int64_t ms);
 

@@ -209,6 +209,7 @@ static void send_piece(struct end *e, enum piece_kind kind, const void *bytes, s
     if (e->boot != e->host->boot) return;
     struct piece *p = xmalloc(sizeof *p + n);
     *p = (struct piece){.kind = kind, .n = n, .at = s->now + delay(s)};
+    p->at += e->host->slowness.link_ns + (other(e)->host ? other(e)->host->slowness.link_ns : 0);
     if (n) memcpy(p->bytes, bytes, n);
     p->picked = n && s->net->picks && s->net->picks(p->bytes, n);
     if (p->at < e->last_at) p->at = e->last_at;

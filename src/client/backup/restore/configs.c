@@ -54,6 +54,7 @@ struct left_out {
 static bool describes_brokers(int id, const char *value) {
     switch (id) {
     case TCFG_MIN_INSYNC_REPLICAS:
+    case TCFG_OTTLA_LEADER_RACKS:
     case TCFG_UNCLEAN_LEADER_ELECTION_ENABLE:
     case TCFG_LEADER_REPLICATION_THROTTLED_REPLICAS:
     case TCFG_FOLLOWER_REPLICATION_THROTTLED_REPLICAS: return true;

@@ -3,6 +3,7 @@
 #include "api/alter_partition.h"
 #include "base/assert.h"
 #include "base/id_list.h"
+#include "node/cluster/controller/handovers.h"
 #include "node/cluster/controller/partition_change.h"
 
 struct work {
@@ -10,6 +11,7 @@ struct work {
     struct arena *arena;
     const struct alter_partition_request *request;
     struct record_list *records;
+    int64_t mono_ms;
 };
 
 /* The in-sync set that is asked for, and the epochs of its brokers: NULL before version 3. */
@@ -133,6 +135,8 @@ static int16_t alter_one_partition(struct work *w, const struct topic *t,
      * is offline. */
     int32_t leader = change.record.leader;
     if (leader != LEADER_STAYS && leader != w->request->broker_id) return KERR_NEW_LEADER_ELECTED;
+
+    handovers_follow_isr(w->c, &change, w->mono_ms);
     return describe_result(w, p, &change.record, to);
 }
 
@@ -162,7 +166,7 @@ static bool alter_topic(struct work *w, int16_t version, const struct alter_part
 void controller_alter_partition(struct controller *c, const struct controller_context *x, int16_t version,
                                 const struct alter_partition_request *request,
                                 struct alter_partition_response *response, struct record_list *records) {
-    struct work w = {c, x->arena, request, records};
+    struct work w = {c, x->arena, request, records, x->mono_ms};
     alter_partition_response_init(response);
     if (!request->topics_n) return; /* an empty request succeeds, whoever sends it */
     response->error_code = broker_check_epoch(c->image, request->broker_id, request->broker_epoch);

@@ -332,5 +332,10 @@ int16_t controller_unregister_broker(struct controller *c, int32_t broker, struc
     records->atomic = false; /* where it is eligible it stays so, until it registers again */
     elections_add(c, broker, NO_LEADER, NO_LEADER, records);
     record_add_unregister_broker(records, 0, &(struct unregister_broker_record){b->id, b->epoch});
+
+    /* Another machine may get its id. */
+    char key[MAINTENANCE_KEY_MAX];
+    struct config_record end = {CONFIG_BROKER, KSTR(""), kstr_of(maintenance_key(broker, key)), KSTR_NULL};
+    if (image_has_in_maintenance(c->image, broker)) record_add_config(records, 0, &end);
     return 0;
 }

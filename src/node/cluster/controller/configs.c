@@ -11,6 +11,7 @@
 #include "kafka/features/version.h"
 #include "kafka/link/state.h"
 #include "kafka/wire/tier_finding.h"
+#include "node/cluster/controller/handovers.h"
 #include "node/cluster/controller/letter_rights.h"
 #include "node/cluster/controller/state.h"
 #include "node/cluster/controller/tiered_topics.h"
@@ -262,6 +263,11 @@ static struct api_error key_allowed(struct edit *e, const struct config_record *
         return (struct api_error){code,
                                   "The configuration value cannot be added because it exceeds the maximum "
                                   "value size of 32767 bytes."};
+    if (slow_broker_of(r->name) >= 0)
+        return api_error_printf(e->x->arena, code, "%s cannot be set or deleted. See " AVOID_SLOW_KEY ".",
+                                r->name.s);
+    if ((node || e->type == CONFIG_TOPIC) && kstr_is(r->name, LEADER_RACKS_KEY))
+        return handovers_check_racks(e->c, e->type, r->value, e->x->arena);
 
     struct api_error err = key_allowed_with_tiering(e, r);
     return api_failed(err) ? err : key_allowed_with_links(e, r);

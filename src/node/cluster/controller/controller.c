@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/features/version.h"
+#include "node/cluster/controller/handovers.h"
 #include "node/cluster/controller/state.h"
 #include "node/cluster/controller/tiered_topics.h"
 #include "records/metadata.h"
@@ -81,6 +82,7 @@ void controller_set_image(struct controller *c, struct image *image, int64_t now
     struct image *old = c->image;
     c->image = image_ref(image);
     c->rules.topic = NULL;
+    handovers_follow_settings(c, old);
     image_unref(old);
     controller_check(c);
 }
@@ -189,6 +191,8 @@ void controller_claim(struct controller *c, const struct controller_context *x, 
     c->image = image_ref(image);
     update_indexes(c, image, x->now_ms);
     begin_sessions(c, x->mono_ms);
+    handovers_begin(c);
+    slow_brokers_begin(c, x->mono_ms);
     controller_check(c);
 
     c->balance_ms = x->mono_ms + c->config.balance_check_ms;
@@ -213,6 +217,8 @@ void controller_resign(struct controller *c) {
     sweep_end(&c->balance);
     sweep_end(&c->unclean);
     sweep_end(&c->leaderless);
+    handovers_end(c);
+    slow_brokers_end(&c->slow);
     recoveries_clear(&c->recoveries);
 }
 
@@ -234,6 +240,8 @@ int64_t controller_due_ms(const struct controller *c) {
         due = c->balance_ms;
     if (isr_index_members(&c->isrs, NO_LEADER) > 0 && c->unclean_ms < due) due = c->unclean_ms;
     if (c->leaderless_ms < due) due = c->leaderless_ms;
+    if (handovers_due_ms(c) < due) due = handovers_due_ms(c);
+    if (c->slow.due_ms < due) due = c->slow.due_ms;
     if (c->recoveries.by_partition.count > 0 && c->recoveries.due_ms < due) due = c->recoveries.due_ms;
     if (c->image->tokens.count > 0 && c->expiry_ms < due) due = c->expiry_ms;
     if (writes_no_ops(c) && c->idle_ms < due) due = c->idle_ms;
@@ -261,6 +269,9 @@ void controller_tick(struct controller *c, const struct controller_context *x, s
         recoveries_tick(c, x, records);
         if (records->n > 0) return;
     }
+    if (handovers_tick(c, x->mono_ms, records) > 0) return;
+    if (x->mono_ms >= c->slow.due_ms) slow_brokers_tick(c, x, records);
+    if (records->n > 0) return;
     if (c->config.balance_check_ms > 0 && x->mono_ms >= c->balance_ms) {
         int32_t elected = elections_add_preferred(c, records);
         c->balance_ms = next_check(x, c->balance.refs.n > 0, c->config.balance_check_ms);

@@ -57,6 +57,8 @@ struct allocate_producer_ids_request;
 struct allocate_producer_ids_response;
 struct assign_replicas_to_dirs_request;
 struct assign_replicas_to_dirs_response;
+struct report_delays_request;
+struct report_delays_response;
 struct report_replicas_request;
 struct report_replicas_response;
 struct alter_partition_request;
@@ -345,6 +347,11 @@ void controller_assign_replicas_to_dirs(struct controller *c, const struct contr
 void controller_report_replicas(struct controller *c, const struct controller_context *x,
                                 const struct report_replicas_request *request,
                                 struct report_replicas_response *response, struct record_list *records);
+/* Whom a broker has waited for unusually long (R-135). It adds no records: controller_tick draws the
+ * conclusions. */
+void controller_report_delays(struct controller *c, const struct controller_context *x,
+                              const struct report_delays_request *request,
+                              struct report_delays_response *response, struct record_list *records);
 /* After an unclean election the broker has recovered the logs that it leads: RECOVERING becomes RECOVERED
  * (KIP-704). In the reference the leader's next AlterPartition reports that, which a partition with one
  * replica never sends. Errors as above. */

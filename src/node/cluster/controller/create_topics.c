@@ -47,8 +47,10 @@ struct uuid broker_default_dir(const struct image *i, int32_t id) {
 
 /* A partition that is new, with these replicas (at least one of them active; the active ones are in sync).
  * Adds its record. */
-static void new_partition_add(const struct image *i, const struct uuid *topic, int32_t index, int32_t epoch,
-                              const int32_t *replicas, int32_t n, struct record_list *records) {
+static void new_partition_add(const struct ranking *ranking, const struct uuid *topic, int32_t index,
+                              int32_t epoch, const int32_t *replicas, int32_t n,
+                              struct record_list *records) {
+    const struct image *i = ranking->image;
     struct partition_record rec;
     partition_record_init(&rec);
     int32_t *isr = arena_alloc(&records->arena, (size_t)n * sizeof *isr);
@@ -67,7 +69,7 @@ static void new_partition_add(const struct image *i, const struct uuid *topic, i
     rec.replicas = (int32_t *)replicas;
     rec.replicas_n = n;
     rec.isr = isr;
-    rec.leader = isr[0];
+    rec.leader = ranking_best(ranking, isr, rec.isr_n);
     rec.leader_epoch = epoch;
     rec.partition_epoch = 0;
     if (i->metadata_version >= MV_3_7_IV2) {
@@ -142,8 +144,10 @@ struct api_error partitions_place(struct controller *c, const struct uuid *topic
     struct layout l = {.n = n, .replication = replication};
     struct api_error e = layout_place(c, &l, true, a);
 
+    const struct topic *existing = image_topic_by_id(c->image, topic);
+    struct ranking ranking = existing ? ranking_of_topic(c->image, existing) : ranking_of(c->image, NULL);
     for (int32_t k = 0; k < n && !api_failed(e); k++)
-        new_partition_add(c->image, topic, first + k, epochs[k], l.replicas[k], replication, records);
+        new_partition_add(&ranking, topic, first + k, epochs[k], l.replicas[k], replication, records);
     return e;
 }
 
@@ -287,8 +291,9 @@ static struct api_error create_topic(struct controller *c, const struct controll
     if (api_failed(e)) goto out;
     record_add_topic(records, 0, &(struct topic_record){.name = t->name, .topic_id = id});
     for (int32_t k = 0; k < configs.n; k++) record_add_raw(records, configs.v[k].data, configs.v[k].len);
+    struct ranking ranking = ranking_of(c->image, &(struct config_set){.entries = own, .n = own_n});
     for (int32_t p = 0; p < l.n; p++)
-        new_partition_add(c->image, &id, p, 0, l.replicas[p], l.replication, records);
+        new_partition_add(&ranking, &id, p, 0, l.replicas[p], l.replication, records);
     to->topic_id = id;
     if (!context_may_quietly(x, ACL_DESCRIBE_CONFIGS, ACL_TOPIC, t->name)) {
         to->topic_config_error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
@@ -450,8 +455,9 @@ static struct api_error more_partitions(struct controller *c, const struct contr
     if (x->mutate && !x->mutate(x->ctx, l.n)) return api_error_of(KERR_THROTTLING_QUOTA_EXCEEDED);
     if (have->partitions_n == 0 || !topic_partition(have, 0)) return api_error_of(KERR_UNKNOWN_SERVER_ERROR);
     struct api_error e = more_layout(c, t, have, &l, a);
+    struct ranking ranking = ranking_of_topic(c->image, have);
     for (int32_t k = 0; k < l.n && !api_failed(e); k++)
-        new_partition_add(c->image, &have->id, have->partitions_n + k, 0, l.replicas[k], l.replication,
+        new_partition_add(&ranking, &have->id, have->partitions_n + k, 0, l.replicas[k], l.replication,
                           records);
     return e;
 }

@@ -200,6 +200,10 @@ int32_t elections_add_preferred(struct controller *c, struct record_list *record
     return sweep_on(&c->balance, c, ELECTION_PREFERRED, records);
 }
 
+int32_t elections_add_handovers(struct controller *c, struct record_list *records) {
+    return sweep_on(&c->handovers.sweep, c, ELECTION_PREFERRED, records);
+}
+
 int32_t elections_add_unclean(struct controller *c, struct record_list *records) {
     if (c->unclean.refs.n == 0) sweep_begin(&c->unclean, c, NO_LEADER);
     return sweep_on(&c->unclean, c, ELECTION_UNCLEAN, records);
@@ -280,7 +284,9 @@ static struct api_error elect_partition(struct work *w, struct kstr name, int32_
                                 t->name, index);
 
     if (w->type == PREFERRED) {
-        if (p->leader == p->replicas[0]) return api_error_of(KERR_ELECTION_NOT_NEEDED);
+        struct ranking ranking = ranking_of_topic(w->c->image, t);
+        if (p->leader == ranking_best(&ranking, p->replicas, p->replicas_n))
+            return api_error_of(KERR_ELECTION_NOT_NEEDED);
         if (run_election(w->c, t, index, ELECTION_PREFERRED, w->records)) return API_OK;
         return api_error_of(KERR_PREFERRED_LEADER_NOT_AVAILABLE);
     }

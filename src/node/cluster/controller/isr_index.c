@@ -100,7 +100,7 @@ static void topic_changed(void *ctx, void *before, void *after) {
 
 /* ---- reading ---- */
 
-static int by_partition(const void *a, const void *b) {
+int partition_ref_order(const void *a, const void *b) {
     const struct partition_ref *x = a, *y = b;
     int order = memcmp(x->topic.b, y->topic.b, sizeof x->topic.b);
     return order ? order : (x->index > y->index) - (x->index < y->index);
@@ -117,10 +117,10 @@ static void drop_stale_entries(struct isr_list *l, const struct image *image) {
     }
     l->refs.n = n;
     if (n > l->members) {
-        qsort(l->refs.at, (size_t)n, sizeof *l->refs.at, by_partition);
+        qsort(l->refs.at, (size_t)n, sizeof *l->refs.at, partition_ref_order);
         l->refs.n = 0;
         for (int32_t i = 0; i < n; i++)
-            if (i == 0 || by_partition(&l->refs.at[i], &l->refs.at[l->refs.n - 1]) != 0)
+            if (i == 0 || partition_ref_order(&l->refs.at[i], &l->refs.at[l->refs.n - 1]) != 0)
                 l->refs.at[l->refs.n++] = l->refs.at[i];
     }
     ASSERT(l->refs.n == l->members);

@@ -19,6 +19,8 @@ struct partition_ref {
     struct uuid topic;
     int32_t index;
 };
+/* For qsort. */
+int partition_ref_order(const void *a, const void *b);
 
 struct isr_list {
     int64_t broker;

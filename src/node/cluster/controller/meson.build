@@ -3,4 +3,4 @@ sources += files(
   'delete_topics.c', 'elect.c', 'features.c', 'heartbeat.c', 'isr_index.c', 'partition_change.c', 'placement.c',
   'quotas.c', 'reassign.c', 'recovery.c', 'scram.c', 'token_index.c', 'tokens.c',
 )
-sources += files('letter_rights.c', 'links.c', 'mirrors.c', 'tiered_topics.c')
+sources += files('handovers.c', 'letter_rights.c', 'links.c', 'mirrors.c', 'slow_brokers.c', 'tiered_topics.c')

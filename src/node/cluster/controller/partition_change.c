@@ -73,6 +73,7 @@ static void load_topic_rules(struct controller *c, const struct topic *t) {
     c->rules.min_isr = min ? (int32_t)strtol(min, NULL, 10) : c->config.default_min_isr;
     if (first && first->replicas_n < c->rules.min_isr) c->rules.min_isr = first->replicas_n;
     c->rules.unclean = unclean ? strcmp(unclean, "true") == 0 : c->config.unclean_election;
+    c->rules.ranking = ranking_of_topic(c->image, t);
 }
 
 bool unclean_election_allowed(struct controller *c, const struct topic *t) {
@@ -101,6 +102,7 @@ void partition_change_init(struct partition_change *x, struct controller *c, con
                                    .unclean = NO_LEADER,
                                    .min_isr = c->rules.min_isr,
                                    .elr_on = image_feature(c->image, ELR_VERSION) > 0,
+                                   .ranking = c->rules.ranking,
                                    .recovery = p->leader_recovery_state,
                                    .isr = broker_ids_of(p->isr, p->isr_n),
                                    .elr = broker_ids_of(partition_elr(p), p->elr_n),
@@ -165,18 +167,34 @@ static bool may_lead(const struct partition_change *x, int32_t id) {
     return candidate && is_acceptable(x, id);
 }
 
-/* A replica that has every committed record, or NO_LEADER. */
-static int32_t elect_clean(const struct partition_change *x) {
-    bool wants_first = x->election == ELECTION_PREFERRED && x->replicas.n > 0;
-    if (wants_first && may_lead(x, x->replicas.v[0])) return x->replicas.v[0]; /* */
-    if (may_lead(x, x->p->leader)) return x->p->leader;                        /* */
-
-    for (int32_t i = 0; i < x->replicas.n; i++)
-        if (may_lead(x, x->replicas.v[i])) return x->replicas.v[i];
-    return NO_LEADER;
+/* the first of the best among the replicas that may lead, or NO_LEADER. */
+static int32_t find_best_candidate(const struct partition_change *x) {
+    int32_t best = NO_LEADER, best_rank = INT32_MAX;
+    for (int32_t i = 0; i < x->replicas.n && best_rank > 0; i++) {
+        int32_t id = x->replicas.v[i], rank = ranking_rank(&x->ranking, id);
+        if (rank >= best_rank || !may_lead(x, id)) continue;
+        best = id;
+        best_rank = rank;
+    }
+    return best;
 }
 
-/* A replica that may lack committed records, or NO_LEADER. */
+/* A replica that has every committed record, or NO_LEADER. */
+static int32_t elect_clean(const struct partition_change *x) {
+    int32_t leader = x->p->leader;
+    if (!may_lead(x, leader)) return find_best_candidate(x);
+    if (x->election != ELECTION_PREFERRED) return leader; /* */
+
+    /* While the preferred replica is down, a leader does not give way to its equal. */
+    int32_t best = find_best_candidate(x);
+    if (best == NO_LEADER) return leader;
+    bool is_preferred = best == ranking_best(&x->ranking, x->replicas.v, x->replicas.n);
+    bool is_better = ranking_rank(&x->ranking, best) < ranking_rank(&x->ranking, leader);
+    return is_preferred || is_better ? best : leader;
+}
+
+/* A replica that may lack committed records, or NO_LEADER. The ranking has no say here, because
+ * `ottla cluster elect --unclean` may have put the replica with the most records first. */
 static int32_t elect_unclean(const struct partition_change *x) {
     const struct partition *p = x->p;
     if (asks_replicas(x)) return NO_LEADER; /* not before they have reported */

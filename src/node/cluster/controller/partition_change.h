@@ -12,7 +12,7 @@ enum { RECOVERED = 0, RECOVERING = 1 }; /* LeaderRecoveryState */
 enum { LEADER_STAYS = -2 };             /* NO_LEADER_CHANGE in the record */
 
 /* The kind of election: any eligible replica if the present leader cannot lead; the same with any acceptable
- * replica as a last resort; the first replica even if another one leads. */
+ * replica as a last resort; the preferred replica, or one that outranks the leader, even if that can lead. */
 enum election { ELECTION_ONLINE, ELECTION_UNCLEAN, ELECTION_PREFERRED };
 
 /* What the replicas' reports say of the leader that they have led to (recovery.h). */
@@ -39,6 +39,7 @@ struct partition_change {
     int32_t min_isr;
     bool elr_on;
     enum election election;
+    struct ranking ranking;
     int32_t recovered; /* the leader that the replicas' reports have led to, or NO_LEADER */
     enum recovery_outcome outcome;
     int8_t recovery;                                        /* as the leader reports */

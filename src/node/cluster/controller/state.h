@@ -9,7 +9,9 @@
 #include "node/cluster/controller/controller.h"
 #include "node/cluster/controller/isr_index.h"
 #include "node/cluster/controller/recovery.h"
+#include "node/cluster/controller/slow_brokers.h"
 #include "node/cluster/controller/token_index.h"
+#include "node/cluster/image/ranking.h"
 
 /* What the controller knows of a broker that is not in the log (BrokerHeartbeatManager,
  * BrokerHeartbeatTracker). */
@@ -41,6 +43,14 @@ struct sweep {
     int at;
 };
 
+/* The partitions that get a preferred election because of the ranking (handovers.h). */
+struct handovers {
+    VEC(struct partition_ref) noted; /* for the next sweep; some may be there twice */
+    int64_t noted_ms;                /* monotonic: when that sweep is due; INT64_MAX: none is noted */
+    struct sweep sweep;
+    int64_t sweep_ms; /* when it continues */
+};
+
 struct controller {
     struct controller_config config;
     struct image *image; /* NULL: we do not lead */
@@ -52,12 +62,15 @@ struct controller {
     int64_t balance_ms, unclean_ms, leaderless_ms, expiry_ms, idle_ms; /* when it is time for these */
     struct ended_brokers ended;
     struct sweep balance, unclean, leaderless;
+    struct handovers handovers;
     struct recoveries recoveries;
+    struct slow_brokers slow;
     VEC(int32_t) voters; /* the node ids of the quorum's voters */
     struct {             /* caches the settings of the topic that was last looked up in this image */
         const struct topic *topic;
         int32_t min_isr;
         bool unclean;
+        struct ranking ranking;
     } rules;
 };
 
@@ -188,6 +201,8 @@ void elections_add_offline(struct controller *c, int32_t broker, const struct uu
  * it. Each call continues a sweep, with at most MAX_ELECTIONS; returns how many. */
 int32_t elections_add_preferred(struct controller *c, struct record_list *records);
 int32_t elections_add_unclean(struct controller *c, struct record_list *records);
+/* The same for the sweep of handovers.h, which its owner has begun. */
+int32_t elections_add_handovers(struct controller *c, struct record_list *records);
 /* The same for clean elections, after a failover. */
 int32_t elections_add_leaderless(struct controller *c, struct record_list *records);
 /* The next call begins with the first partition again. */

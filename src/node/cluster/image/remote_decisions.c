@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "kafka/config/remote.h"
+#include "kafka/config/slow_mark.h"
 #include "kafka/config/topic_name.h"
 #include "kafka/link/state.h"
 #include "kafka/wire/tier_finding.h"
@@ -27,7 +28,8 @@ bool config_key_has_decisions(struct kstr key) {
 }
 
 bool config_key_is_reserved(struct kstr key) {
-    return link_key_is_reserved(key) || config_key_has_decisions(key) || kstr_is(key, RECOVERY_KEY);
+    return link_key_is_reserved(key) || config_key_has_decisions(key) || kstr_is(key, RECOVERY_KEY) ||
+           slow_broker_of(key) >= 0;
 }
 
 /* ---- decisions ---- */

@@ -23,7 +23,8 @@
 #define TIERED_MIRRORS_FEATURE "ottla.tiered.mirrors"
 
 bool config_key_has_decisions(struct kstr key);
-/* Is it one of the two keys, or one of a link? They are no settings: no client may change or see them. */
+/* Is it one of the two keys, one of a link, or a slow broker's mark? They are no settings: no client may
+ * change or see them. */
 bool config_key_is_reserved(struct kstr key);
 
 /* ---- decisions ---- */

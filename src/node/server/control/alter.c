@@ -361,11 +361,12 @@ static bool own_keys_take_effect(struct check *k) {
 
     struct strbuf error;
     strbuf_init(&error, SENTENCE_MAX);
+    enum own_place place = k->resource->name.len > 0 ? OWN_FOR_ONE_BROKER : OWN_FOR_ALL_BROKERS;
     int err = 0;
     for (int32_t i = 0; !err && i < k->resource->items_n; i++) {
         const struct alter_item *item = &k->resource->items[i];
         if (item->op == ALTER_DELETE || config_key_is_reserved(item->name)) continue;
-        err = own_check(text_of(k, item->name), text_of(k, item->value), OWN_AT_RUN_TIME, &error);
+        err = own_check(text_of(k, item->name), text_of(k, item->value), place, &error);
     }
 
     if (err) fail_check(k, KERR_INVALID_REQUEST, "%s", strbuf_str(&error));

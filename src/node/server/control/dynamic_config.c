@@ -55,12 +55,12 @@ static void guard_passwords(const struct config_set *set) {
 }
 
 /* Apache Kafka and earlier releases store any key. resource: as `ottla config` names it. */
-static void warn_of_stored_keys(const struct config_pair *pairs, int32_t n, const char *resource) {
+static void warn_of_stored_keys(const struct config_pair *pairs, int32_t n, enum own_place place,
+                                const char *resource) {
     struct strbuf unshown;
     strbuf_init(&unshown, SENTENCE_MAX);
     for (const struct config_pair *pair = pairs; pair < pairs + n; pair++)
-        if (!config_key_notes_loss(pair->name) &&
-            own_check(pair->name, pair->value, OWN_AT_RUN_TIME, &unshown))
+        if (!config_key_notes_loss(pair->name) && own_check(pair->name, pair->value, place, &unshown))
             LOG_WARN(
                 "config",
                 "%s was stored at run time, and has no effect; remove it with `ottla config unset broker "
@@ -78,8 +78,8 @@ static void put_in_force(struct node *n, const struct image *image) {
     strbuf_init(&error, SENTENCE_MAX);
     snprintf(id, sizeof id, "%d", n->id);
     const struct config_pair *all = pairs_of(image, "", &a, &all_n), *own = pairs_of(image, id, &a, &own_n);
-    warn_of_stored_keys(all, all_n, "default");
-    warn_of_stored_keys(own, own_n, id);
+    warn_of_stored_keys(all, all_n, OWN_FOR_ALL_BROKERS, "default");
+    warn_of_stored_keys(own, own_n, OWN_FOR_ONE_BROKER, id);
 
     struct config *next = config_with_dynamic(n->config, all, all_n, own, own_n, &error);
     if (next) {

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/random.h"
+#include "kafka/config/leadership.h"
 #include "kafka/features/version.h"
 #include "kafka/link/state.h"
 #include "node/cluster/image/remote_decisions.h"
@@ -39,7 +40,7 @@ struct registration {
 
 int32_t node_features(const struct node *n, struct feature_range to[NODE_FEATURES_MAX]) {
     int32_t count = 0;
-    ASSERT(features_n + 5 <= NODE_FEATURES_MAX);
+    ASSERT(features_n + 6 <= NODE_FEATURES_MAX);
     to[count++] = (struct feature_range){METADATA_VERSION, MV_FIRST, node_latest_mv(n)};
     for (int i = 0; i < features_n; i++)
         if (features[i].latest > 0)
@@ -48,6 +49,7 @@ int32_t node_features(const struct node *n, struct feature_range to[NODE_FEATURE
     to[count++] = (struct feature_range){REPORTS_FEATURE, 0, 1};
     to[count++] = (struct feature_range){NETWORKS_FEATURE, 0, 1};
     to[count++] = (struct feature_range){TIERED_MIRRORS_FEATURE, 0, 1};
+    to[count++] = (struct feature_range){RANKING_FEATURE, 0, 1};
     return count;
 }
 

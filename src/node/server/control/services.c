@@ -46,6 +46,7 @@ SERVICE(unregister_controller)
 SERVICE(allocate_producer_ids)
 SERVICE(assign_replicas_to_dirs)
 SERVICE(report_replicas)
+SERVICE(report_delays)
 
 static void list_reassignments(struct control *c, const struct controller_context *x, int16_t version,
                                const void *in, void *out, struct record_list *records) {
@@ -139,6 +140,7 @@ service_command *service_find(int16_t key) {
     case API_ALLOCATE_PRODUCER_IDS: return allocate_producer_ids;
     case API_ASSIGN_REPLICAS_TO_DIRS: return assign_replicas_to_dirs;
     case API_REPORT_REPLICAS: return report_replicas;
+    case API_REPORT_DELAYS: return report_delays;
     case API_ALTER_MIRRORS: return alter_mirrors;
     default: return NULL;
     }

@@ -45,6 +45,7 @@
 #include "node/replica/role.h"
 #include "node/server/control/control.h"
 #include "node/server/control/layout.h"
+#include "node/server/control/leadership.h"
 #include "node/server/control/node_dirs.h"
 #include "node/server/coordination/coord_call.h"
 #include "node/server/coordination/lags.h"
@@ -465,6 +466,7 @@ void handle_describe_causes(struct request *r, const struct describe_causes_requ
     if (fits && in->wants_lost_state) fits = add_lost_state(r, out);
     if (fits && in->signatures_n > 0) fits = add_valid_signatures(r, in, out);
     if (fits && in->wants_layout && !out->partial) fits = layout_describe(r, request_image(r), &out->layout);
+    if (fits && in->wants_leadership && !out->partial) fits = leadership_describe(r, in, &out->leadership);
     out->now_ms = clock_wall_ms();
     d->fits = fits;
 

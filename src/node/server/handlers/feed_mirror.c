@@ -131,7 +131,7 @@ static int16_t append(struct feeding *feeding, struct feed_slot *slot) {
     if (!replica_leads(p)) return replica_refusal(p);
     if (p->mirror != MIRROR_RESTORING)
         return refuse(slot, KERR_POLICY_VIOLATION, "the topic is not being restored");
-    if (!replica_enough_in_sync(p)) return KERR_NOT_ENOUGH_REPLICAS;
+    if (!replica_takes_acks_all(p)) return KERR_NOT_ENOUGH_REPLICAS;
 
     int64_t now_ms = loop_wall(feeding->request->net->loop);
     struct mirror_position position;

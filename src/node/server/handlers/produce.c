@@ -283,9 +283,9 @@ static void await_disk(struct produce *p, struct replica *replica, struct produc
 /* With acks=all the batch waits for the high watermark; otherwise for this node's disk, if it must be
  * flushed. */
 static void await_acks(struct produce *p, struct replica *replica, struct produce_slot *s) {
-    bool all = p->acks == ACKS_ALL;
+    bool all = p->acks == ACKS_ALL || (p->acks == 1 && replica_holds_acks_1(replica));
     int64_t end = s->wait.in_replica.offset;
-    if (p->acks == 1 && end > replica->acks_1_end) replica->acks_1_end = end;
+    if (p->acks == 1 && !all && end > replica->acks_1_end) replica->acks_1_end = end;
     if (p->is_durable) await_disk(p, replica, s);
     if (all ? replica_has_committed(replica, end) : replica_has_flushed(replica, end)) return;
 
@@ -415,7 +415,7 @@ static bool check_leader(struct produce *p, struct replica *replica, const struc
         set_error(a, KERR_NOT_LEADER_OR_FOLLOWER);
         return false;
     }
-    if (p->acks == ACKS_ALL && !replica_enough_in_sync(replica)) {
+    if (p->acks == ACKS_ALL && !replica_takes_acks_all(replica)) {
         set_error(a, KERR_NOT_ENOUGH_REPLICAS);
         a->log_start_offset = log_start_offset(replica->log);
         return false;

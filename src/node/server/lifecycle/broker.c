@@ -17,6 +17,7 @@
 #include "node/server/node.h"
 #include "node/server/observe/telemetry/client_metrics.h"
 #include "node/server/partitions/cleaners.h"
+#include "node/server/partitions/delay_reporter.h"
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/key_indexer.h"
 #include "node/server/partitions/node_replicas.h"
@@ -45,6 +46,7 @@ void node_start_broker_parts(struct node *n) {
     n->partitions->housekeeping = housekeeping_start(n);
     n->partitions->cleaners = cleaners_start(n);
     n->partitions->reporter = reporter_create(n);
+    n->partitions->delay_reporter = delay_reporter_create(n);
     coordinators_start(n, n->image);
     if (n->tiering) tiering_start(n->tiering, n->partitions->replicas);
     copier_load(n->copier, n->image);

@@ -29,6 +29,7 @@
 #include "node/server/observe/telemetry/client_metrics.h"
 #include "node/server/partitions/assignments.h"
 #include "node/server/partitions/dead_letters.h"
+#include "node/server/partitions/delay_reporter.h"
 #include "node/server/partitions/fetch/fetch_watch.h"
 #include "node/server/partitions/flush_notes.h"
 #include "node/server/partitions/housekeeping.h"
@@ -117,6 +118,7 @@ void node_publish(struct node *n, const struct image_delta *delta) {
         access_follow(n->access, delta->after);
         if (partitions->fetch_watches) fetch_watches_invalidate(partitions->fetch_watches);
     }
+    if (partitions->delay_reporter) delay_reporter_apply(partitions->delay_reporter, delta);
     if (partitions->replicas) publish_to_replicas(n, delta, new_defaults);
     if (partitions->assignments) assignments_apply(partitions->assignments, delta);
     if (delta->quotas_changed) {

@@ -39,6 +39,7 @@
 #include "node/server/partitions/assignments.h"
 #include "node/server/partitions/cleaners.h"
 #include "node/server/partitions/dead_letters.h"
+#include "node/server/partitions/delay_reporter.h"
 #include "node/server/partitions/disk_watch.h"
 #include "node/server/partitions/fetch/fetch_session.h"
 #include "node/server/partitions/fetch/fetch_watch.h"
@@ -135,6 +136,7 @@ static void free_node(struct node *n) {
     assignments_destroy(n->partitions->assignments);
     flush_notes_destroy(n->partitions->flush_notes);
     reporter_destroy(n->partitions->reporter);
+    delay_reporter_destroy(n->partitions->delay_reporter);
     free(n->dirs->logdirs);
     free(n->dirs->directory_ids);
     disk_watch_free(n->dirs->watch);

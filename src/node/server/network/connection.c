@@ -691,6 +691,7 @@ static void receive_requests(struct connection *c, size_t most) {
     } else {
         c->turn_bytes += (size_t)got;
         c->bytes_in += got;
+        counter_add(&n->traffic, got + NET_READ_BYTES);
     }
 
     run_burst(c);

@@ -9,6 +9,7 @@
 
 #include "base/io/loop.h"
 #include "base/io/thread.h"
+#include "base/metrics/counter.h"
 #include "base/vec.h"
 #include "kafka/wire/writer.h"
 #include "node/server/network/balance.h"
@@ -24,6 +25,7 @@ struct node;
 struct measures;
 
 enum { POOLED_BUFFERS = 8, POOLED_REQUESTS = 64 };
+enum { NET_READ_BYTES = 1024 }; /* so that many small requests count as load, too */
 
 /* The working state of a network loop. */
 struct burst {
@@ -71,6 +73,7 @@ struct net {
     struct timer calm_timer;
     _Atomic int connections;
     struct balance balance;
+    struct counter traffic; /* bytes received and sent, and NET_READ_BYTES more for each read */
     struct mail retire;
     atomic_bool retiring;
     /* requests that end together, and fetches to look at again; the newest first */

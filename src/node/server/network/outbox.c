@@ -83,8 +83,11 @@ static int report_short_file(void) {
 
 static ssize_t count_sent(const struct outbox *o, ssize_t sent) {
     struct listener_traffic *traffic = o->connection->traffic;
-    if (sent > 0) o->connection->bytes_out += sent;
-    if (traffic && sent > 0) counter_add(&traffic->n[TRAFFIC_BYTES_OUT], sent);
+    if (sent <= 0) return sent;
+
+    o->connection->bytes_out += sent;
+    counter_add(&o->connection->net->traffic, sent);
+    if (traffic) counter_add(&traffic->n[TRAFFIC_BYTES_OUT], sent);
     return sent;
 }
 

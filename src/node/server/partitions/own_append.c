@@ -56,7 +56,7 @@ static int16_t append_locked(struct node *n, struct replica *p, struct own_appen
         return p->roles_due ? KERR_NOT_LEADER_OR_FOLLOWER : KERR_POLICY_VIOLATION;
     int err = replica_open(p, a->now_ms);
     if (err) return kerr_of_storage(err);
-    if (!replica_enough_in_sync(p)) return KERR_NOT_ENOUGH_REPLICAS;
+    if (!replica_takes_acks_all(p)) return KERR_NOT_ENOUGH_REPLICAS;
     arena_init(&arena, SCRATCH_LIMIT);
     struct log_append_args args = {
         .bytes = a->batch,

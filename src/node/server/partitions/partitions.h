@@ -9,6 +9,7 @@
 
 struct assignments;
 struct cleaners;
+struct delay_reporter;
 struct fetch_sessions;
 struct fetch_watches;
 struct flush_notes;
@@ -26,6 +27,7 @@ struct scrubber;
 struct partitions {
     struct replicas *replicas;
     struct assignments *assignments;
+    struct delay_reporter *delay_reporter;
     struct fetch_sessions *fetch_sessions;
     struct fetch_watches *fetch_watches;
     struct flush_notes *flush_notes;

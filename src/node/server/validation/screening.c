@@ -327,7 +327,7 @@ static int judge_in_a_hurry(struct request *r, struct judge *j, struct validatio
 static bool foresee(const struct request *r, const struct to_screen *b, struct validation *v) {
     struct replica *p = b->replica;
     struct log_append_result result;
-    if (!replica_leads(p) || replica_open(p, v->now_ms) || (b->acks == -1 && !replica_enough_in_sync(p))) {
+    if (!replica_leads(p) || replica_open(p, v->now_ms) || (b->acks == -1 && !replica_takes_acks_all(p))) {
         reject_batch(v, FAULT_NOT_NOW, "the partition cannot be written now");
         return true;
     }

@@ -17,6 +17,7 @@
 #include "base/hashmap.h"
 #include "base/io/thread.h"
 #include "base/metrics/histogram.h"
+#include "base/metrics/wait_meter.h"
 #include "base/random.h"
 #include "base/strbuf.h"
 #include "base/vec.h"
@@ -100,6 +101,7 @@ struct logdir {
     _Atomic bool manifest_is_due;   /* logdir_update_manifest_soon */
     _Atomic bool stale;             /* checkpoints are missing, damaged, or name logs that were not found */
     _Atomic bool hangs;             /* logdir_watch.h */
+    struct wait_meter writes;       /* logdir_watch.c */
     _Atomic int64_t stalled_ns;     /* logdir_watch.c: when a write was last slow; 0: it is quick again */
     _Atomic int64_t queued_bytes;   /* logdir_count_queued */
     int64_t allocated_after;        /* logdir_watch.c: the metadata log's end at that time */

@@ -60,7 +60,8 @@ void logdir_probe(struct logdir *d) {
 /* ---- is it quick? ---- */
 
 enum {
-    SLOW_WRITE_NS = 1000 * 1000,
+    MS_NS = 1000 * 1000,
+    SLOW_WRITE_NS = MS_NS,
     COPY_NS_PER_BYTE = 2,
     CALM_NS = 50 * 1000 * 1000, /* stalls come in crowds */
 };
@@ -71,13 +72,18 @@ bool logdir_is_quick(const struct logdir *d) {
 
 void logdir_note_stall(struct logdir *d) { d->stalled_ns = clock_mono_ns() ?: 1; }
 
-void logdir_note_write(struct logdir *d, int64_t began_ns, int64_t bytes) {
+void logdir_note_write(struct logdir *d, int64_t began_ns, int64_t bytes, bool is_data) {
     int64_t stalled_ns = atomic_load_explicit(&d->stalled_ns, memory_order_relaxed);
-    if (clock_mono_ns() - began_ns > SLOW_WRITE_NS + bytes * COPY_NS_PER_BYTE)
+    int64_t now_ns = clock_mono_ns(), waited_ns = now_ns - began_ns - bytes * COPY_NS_PER_BYTE;
+    if (is_data) wait_meter_note(&d->writes, waited_ns > 0 ? waited_ns / MS_NS : 0, now_ns / MS_NS);
+
+    if (waited_ns > SLOW_WRITE_NS)
         logdir_note_stall(d);
     else if (stalled_ns && began_ns - stalled_ns > CALM_NS)
         atomic_compare_exchange_strong(&d->stalled_ns, &stalled_ns, 0);
 }
+
+double logdir_take_write_delay(struct logdir *d) { return wait_meter_take(&d->writes); }
 
 void logdir_count_queued(struct logdir *d, int64_t more) { d->queued_bytes += more; }
 

@@ -20,8 +20,11 @@ void logdir_set_hangs(struct logdir *d, bool hangs);
 
 /* Have its writes been quick? After a stall that takes a quick write, and a while without a slow one. */
 bool logdir_is_quick(const struct logdir *d);
-/* A write of so many bytes to the page cache has ended. began_ns: by clock_mono_ns. */
-void logdir_note_write(struct logdir *d, int64_t began_ns, int64_t bytes);
+/* A write of so many bytes to the page cache has ended. began_ns: by clock_mono_ns. is_data: it is not one of
+ * the metadata log. */
+void logdir_note_write(struct logdir *d, int64_t began_ns, int64_t bytes, bool is_data);
+/* How long the writes of data have taken, as wait_meter_take. */
+double logdir_take_write_delay(struct logdir *d);
 /* A write is overdue. */
 void logdir_note_stall(struct logdir *d);
 

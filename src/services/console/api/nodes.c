@@ -1,5 +1,6 @@
-/* One broker: the logs on its disks, and the end of its life in the cluster. */
+/* One broker: the logs on its disks, its maintenance, and the end of its life in the cluster. */
 #include "client/admin/brokers.h"
+#include "client/admin/maintenance.h"
 #include "services/console/routes.h"
 
 enum { TIMEOUT_MS = 10000 };
@@ -50,6 +51,29 @@ void api_node_logs(struct web_request *q) {
         for (int32_t t = 0; t < r.results[d].topics_n; t++)
             add_logs(&q->json, r.results[d].log_dir, &r.results[d].topics[t]);
     json_close(&q->json, ']');
+}
+
+/* {"force":BOOL} */
+void api_start_maintenance(struct web_request *q) {
+    struct maintenance_start result;
+    int32_t id;
+    bool force = false;
+    if (!read_id(q, &id)) return;
+    const struct jvalue *body = web_body(q);
+    if (!body || !web_member_bool(q, body, "force", &force)) return;
+    if (maintenance_start(&q->admin, id, force, &result)) return;
+
+    json_open(&q->json, '{');
+    json_int(&q->json, "moved", result.moved);
+    json_int(&q->json, "leads", result.kept);
+    json_str(&q->json, "warning", kstr_of(result.danger ?: result.warning));
+    json_close(&q->json, '}');
+}
+
+void api_stop_maintenance(struct web_request *q) {
+    int32_t id;
+    bool was_on;
+    if (read_id(q, &id) && !maintenance_stop(&q->admin, id, &was_on)) q->status = 204;
 }
 
 void api_unregister_node(struct web_request *q) {

@@ -5,6 +5,7 @@
 #include "base/id_list.h"
 #include "client/admin/access/hidden.h"
 #include "client/admin/brokers.h"
+#include "client/admin/leadership.h"
 #include "client/admin/quorum.h"
 #include "kafka/security/own_names.h"
 #include "services/console/routes.h"
@@ -38,25 +39,28 @@ static void add_directories(struct web_request *q, int32_t node, bool sees_disks
     json_close(j, ']');
 }
 
-static struct counts count(const struct metadata_response *m, int32_t node) {
+static struct counts count(const struct metadata_response *m, const leadership *l, int32_t node) {
     struct counts c = {0};
-    for (int32_t t = 0; t < m->topics_n; t++)
+    for (int32_t t = 0; t < m->topics_n; t++) {
+        struct kstr racks = leadership_racks(l, m->topics[t].name);
         for (int32_t i = 0; i < m->topics[t].partitions_n; i++) {
             const partition *p = &m->topics[t].partitions[i];
             bool has = id_list_has(p->replica_nodes, p->replica_nodes_n, node);
             bool in_sync = id_list_has(p->isr_nodes, p->isr_nodes_n, node);
             c.leads += p->leader_id == node;
-            c.preferred += has && p->replica_nodes[0] == node;
+            c.preferred +=
+                has && leadership_preferred(l, racks, p->replica_nodes, p->replica_nodes_n) == node;
             c.has += has;
             c.behind += has && !in_sync;
         }
+    }
     return c;
 }
 
 static void add_broker(struct web_request *q, const broker *b, const struct metadata_response *m,
-                       const struct probe_result *probe, bool sees_disks) {
+                       const leadership *l, const struct probe_result *probe, bool sees_disks) {
     struct json *j = &q->json;
-    struct counts c = count(m, b->broker_id);
+    struct counts c = count(m, l, b->broker_id);
     const char *state = inspection_broker_state(probe, b->broker_id, b->is_fenced);
     bool is_up = !strcmp(state, "running");
 
@@ -67,6 +71,8 @@ static void add_broker(struct web_request *q, const broker *b, const struct meta
     json_str(j, "rack", b->rack);
     json_bool(j, "up", is_up);
     json_text(j, "state", state);
+    json_bool(j, "maintenance", probe_has_in_maintenance(probe, b->broker_id));
+    json_bool(j, "slow", probe_has_as_slow(probe, b->broker_id));
     json_int(j, "leads", c.leads);
     json_int(j, "preferred", c.preferred);
     json_int(j, "replicas", c.has);
@@ -110,6 +116,9 @@ static void add_overview(struct web_request *q, const struct probe_result *probe
     d.include_fenced_brokers = true;
     if (!web_call_any(q, API_DESCRIBE_CLUSTER, &d, &r) || admin_metadata(&q->admin, NULL, 0, &m)) return;
 
+    struct leadership_answer answer;
+    leadership_try_node(&q->admin, -1, -1, &answer);
+
     bool sees_disks = probe->quorum == QUORUM_ANSWERS || !hidden_on_cluster(&q->admin, ACL_DESCRIBE);
     bool is_stale = probe->reached && probe->quorum == QUORUM_SILENT;
     int32_t controller = probe->quorum == QUORUM_ANSWERS ? probe->controller : r.controller_id;
@@ -120,7 +129,8 @@ static void add_overview(struct web_request *q, const struct probe_result *probe
     json_bool(j, "stale", is_stale);
     add_totals(j, &m);
     json_open_member(j, "brokers", '[');
-    for (int32_t i = 0; i < r.brokers_n; i++) add_broker(q, &r.brokers[i], &m, probe, sees_disks);
+    for (int32_t i = 0; i < r.brokers_n; i++)
+        add_broker(q, &r.brokers[i], &m, &answer.told, probe, sees_disks);
     json_close(j, ']');
     json_close(j, '}');
 }

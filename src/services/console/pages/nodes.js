@@ -3,7 +3,7 @@ import { configuration } from "./configuration.js";
 import { history } from "./history.js";
 import { changed, live, panel } from "./live.js";
 import { askIfAllowed, needs, needsToLook } from "./rights.js";
-import { ask, attempt, bytes, count, dialog, facts, h, meter, note, number, redraw, refusal, Refused, search, table, tabs, url, v3 } from "./ui.js";
+import { ask, attempt, bytes, count, dialog, facts, h, meter, note, number, redraw, refusal, Refused, search, table, tabs, tick, url, v3 } from "./ui.js";
 import { why } from "./why.js";
 
 const link = (id) => h("a", { href: `#/nodes/${id}`, "aria-label": `broker ${id}` }, h("b", {}, id));
@@ -22,7 +22,7 @@ export function brokerTable() {
   const worst = (b) => (b.directories ?? []).toSorted((x, y) => y.failed - x.failed || used(y) - used(x))[0];
   const list = table("Brokers", [
     { name: "Broker", class: "fit", sort: (b) => b.id, cell: (b) => [link(b.id), b.id === active ? h("span", { class: "tag" }, "controller") : null] },
-    { name: "State", sort: (b) => b.up, cell: (b) => [h("span", { class: TONES[b.state] ?? "bad" }, b.state), isCordoned(b) ? h("span", { class: "tag warn" }, "cordoned") : null] },
+    { name: "State", sort: (b) => b.up, cell: (b) => [h("span", { class: TONES[b.state] ?? "bad" }, b.state), b.maintenance ? h("span", { class: "tag warn" }, "maintenance") : null, b.slow ? h("span", { class: "tag warn" }, "slow") : null, isCordoned(b) ? h("span", { class: "tag warn" }, "cordoned") : null] },
     { name: "Address", class: "wide", cell: (b) => [h("code", {}, `${b.host}:${b.port}`), b.rack ? h("span", { class: "tag" }, b.rack) : null] },
     { name: "Leaders", formerly: "Leads", number: true, sort: (b) => b.leads, cell: (b) => current(b.leads) },
     { name: "Replicas", number: true, class: "wide", sort: (b) => b.replicas, cell: (b) => number(b.replicas) },
@@ -50,7 +50,7 @@ function directoryTable() {
 }
 
 export const elect = () => dialog("Elect the preferred leaders?", "Elect", [
-  h("p", {}, "Each partition is handed to its first replica, if that is in sync. No record is lost; clients pause for a moment while they find the new leaders."),
+  h("p", {}, "Each partition is handed to its preferred replica, if that is in sync. No record is lost; clients pause for a moment while they find the new leaders."),
 ], async () => changed(`${count((await ask("/api/elections", "POST")).elected, "leader")} elected`));
 
 export async function nodes(left) {
@@ -101,6 +101,20 @@ const uncordon = (id) => attempt(async () => {
   changed(`Broker ${id} takes new replicas again`);
 });
 
+const startMaintenance = (id) => dialog(`Put broker ${id} into maintenance?`, "Start", [
+  h("p", {}, "It hands its partitions to the other brokers, and stays in sync. Until you end the maintenance, it leads only where no other replica can, and no alert reports its absence."),
+  tick("Force: even if stopping it would stop writes or the quorum", { name: "force" }),
+], async (form) => {
+  const { moved, warning } = await ask(`/api/nodes/${id}/maintenance`, "PUT", { force: form.has("force") });
+  changed(`Broker ${id} is in maintenance, and has handed over ${count(moved, "partition")}`);
+  if (warning) note(warning, "warning");
+});
+
+const stopMaintenance = (id) => attempt(async () => {
+  await ask(`/api/nodes/${id}/maintenance`, "DELETE");
+  changed(`Broker ${id} is out of maintenance`);
+});
+
 export const unregister = (id) => dialog(`Unregister broker ${id}?`, "Unregister", [
   h("p", {}, "The cluster forgets this broker, which is down and has no replicas. If it is started again, it registers again."),
 ], async () => {
@@ -133,11 +147,12 @@ export async function node([name, part], left) {
     b = brokers.find((one) => one.id === id);
     if (!b) throw new Refused(404, `There is no broker ${name}.`);
     redraw(head, h("div", { class: "bar" }, h("h1", {}, `Broker ${id} `, h("small", {}, `${b.host}:${b.port}${b.rack ? `, rack ${b.rack}` : ""}`)),
+      h("button", { ...needs("AlterConfigs", "cluster"), onclick: () => (b.maintenance ? stopMaintenance : startMaintenance)(id) }, b.maintenance ? "End maintenance" : "Start maintenance"),
       isCordoned(b) ? h("button", { ...needs("AlterConfigs", "cluster"), onclick: () => uncordon(id) }, "Take replicas again") : null,
       b.replicas ? h("a", { class: "button danger", ...needs("Alter", "cluster"), href: `#/reassignments?decommission=${id}` }, "Decommission") : null,
       b.up || b.replicas ? null : h("button", { class: "danger", ...needs("Alter", "cluster"), onclick: () => unregister(id) }, "Unregister")),
     isCordoned(b) ? h("div", { class: "note warning" }, leaving(b)) : null,
-    facts([["State", b.state, TONES[b.state] ?? "bad"], ["Leaders", number(stale ? null : b.leads)], ["Preferred leaders", number(b.preferred)],
+    facts([["State", b.maintenance ? `${b.state}, in maintenance` : b.state, TONES[b.state] ?? "bad"], ["Leaders", number(stale ? null : b.leads)], ["Preferred leaders", number(b.preferred)],
       ["Replicas", number(b.replicas)], ["Out of sync", number(stale ? null : b.behind), b.behind > 0 && "bad"]]));
     directories.update([b]);
   });

@@ -20,7 +20,8 @@ const char *advise_start(struct evaluation *e, const struct node_set *nodes);
 /* in checks_nodes.c: */
 rule_check check_unreachable, check_split, check_alone, check_no_controller, check_two_controllers;
 rule_check check_voters_lagging, check_abstaining, check_single_voter, check_even_voters;
-rule_check check_node_down, check_decommissioned, check_certificate, check_certificate_due;
+rule_check check_node_down, check_slow_broker, check_maintenance;
+rule_check check_decommissioned, check_certificate, check_certificate_due;
 /* in checks_peers.c: */
 rule_check check_clock_skew, check_odd_settings;
 /* in checks_replicas.c: */

@@ -3,6 +3,7 @@
 #include "services/health/rules/judge.h"
 
 enum { RESTART_MS = 60000 }; /* that a broker may stay away after an orderly stop */
+enum { HOUR_MS = 3600000 };
 
 static const struct subject whole_cluster;
 
@@ -254,6 +255,7 @@ static void found_node_down(struct evaluation *e, const struct seen_node *n, boo
     /* Its partitions have other leaders, or else other rules fire at once. */
     if (is_orderly && e->values->for_ms == alert_rules[e->rule].standard.for_ms) e->delay_ms = RESTART_MS;
     if (is_orderly && n->fenced) cause = "it was stopped in good order, and is not back yet";
+    if (n->is_in_maintenance && n->fenced) cause = "it is in maintenance, and is not back yet";
 
     /* Only a node that is known to run may have its address blamed. */
     if (n->runs) {
@@ -282,6 +284,58 @@ void check_node_down(struct evaluation *e) {
             found_node_down(e, n, is_orderly);
         else if (n->is_broker && n->reply == REPLY_UNKNOWN)
             evaluation_mark_node_unknown(e, n->id);
+    }
+}
+
+void check_slow_broker(struct evaluation *e) {
+    e->is_blind = !e->probe->reached;
+
+    for (const struct seen_node *n = e->probe->nodes; n < e->probe->nodes + e->probe->nodes_n; n++) {
+        if (n->slow.state == SLOW_NOT || n->fenced) continue;
+
+        char evidence[SLOW_EVIDENCE_TEXT];
+        slow_evidence_text(n->slow.evidence, evidence);
+        const char *again = n->slow.relapses
+                                ? make_text(e, " (%s in a row)", count_text(e, n->slow.relapses + 1, "time"))
+                                : "";
+
+        if (n->slow.state == SLOW_RECOVERING) {
+            e->is_advice = true;
+            evaluation_fire_on_node(
+                e, n->id, make_text(e, "broker %d was slow%s, and keeps pace again", n->id, again),
+                make_text(e, "%s. It may be in sync now, and leads again when it has kept pace for longer",
+                          evidence),
+                NULL);
+            continue;
+        }
+        evaluation_fire_on_node(
+            e, n->id, make_text(e, "broker %d is slow%s", n->id, again),
+            make_text(
+                e, "%s. Other brokers lead its partitions, and it has left the ISRs that can do without it",
+                evidence),
+            make_text(e, "ottla why node %d  # repair its machine; it returns by itself once it keeps pace",
+                      n->id));
+    }
+}
+
+/* It is listed from the start, but is a problem only once it seems forgotten. */
+void check_maintenance(struct evaluation *e) {
+    e->is_blind = !e->probe->reached;
+
+    for (const struct seen_node *n = e->probe->nodes; n < e->probe->nodes + e->probe->nodes_n; n++) {
+        if (!n->is_in_maintenance) continue;
+
+        /* The operator's clock may be ahead of this one. */
+        int64_t ms = e->now.wall_ms > n->maintenance_ms ? e->now.wall_ms - n->maintenance_ms : 0;
+        const char *effect = "it leads only where no other replica can, and no alert reports its absence";
+        if (ms < e->values->threshold * HOUR_MS)
+            evaluation_excuse(e);
+        else
+            effect = make_text(e, "it may have been forgotten; meanwhile %s", effect);
+
+        evaluation_fire_on_node(
+            e, n->id, make_text(e, "broker %d has been in maintenance for %s", n->id, duration_text(e, ms)),
+            effect, make_text(e, "ottla cluster maintenance stop %d  # when the work is done", n->id));
     }
 }
 

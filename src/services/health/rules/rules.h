@@ -5,7 +5,7 @@
 
 #include "services/health/rules/alert.h"
 
-enum { RULES = 100, SETTING_TEXT = 24 };
+enum { RULES = 102, SETTING_TEXT = 24 };
 
 enum rule_source { FROM_PROBE, FROM_SURVEY, FROM_CONNECTORS };
 
@@ -37,6 +37,8 @@ enum rule_flags {
     RULE_PASSING = 32, /* it mostly ends by itself, so it counts only once its alert fires */
     /* For its texts: */
     RULE_WEB = 64, /* its alert without labels is about a separate `ottla web` */
+    /* For its silences: */
+    RULE_ABSENCE = 128, /* it only says that nodes are down or behind, which maintenance explains */
 };
 
 struct evaluation;

@@ -25,6 +25,7 @@
 #include "base/io/process/launch.h"
 #include "base/mem.h"
 #include "base/vec.h"
+#include "client/admin/leadership.h"
 #include "client/admin/quorum.h"
 #include "kafka/security/authority.h"
 #include "kafka/wire/kerr.h"
@@ -61,7 +62,9 @@ struct broker {
     int64_t listed_ms;                               /* when it last was */
     int age;                                         /* probes since its certificates were last checked */
     bool hangs;                                      /* it has used up its time in this probe */
-    int64_t missing_ms; /* since when it does not answer, by the active controller's clock; 0: it does */
+    int64_t missing_ms;     /* since when it does not answer, by the active controller's clock; 0: it does */
+    int64_t maintenance_ms; /* as leadership_maintenance_ms, by the last broker that has told */
+    struct slow_mark slow;  /* likewise */
 };
 
 struct prober {
@@ -130,6 +133,7 @@ static struct broker *broker_of(struct prober *p, int32_t id) {
     struct broker *b = xcalloc(1, sizeof *b);
     vec_insert(&p->brokers, at, b);
     b->seen = (struct seen_node){.id = id, .is_broker = true};
+    b->maintenance_ms = -1;
     client_connection_init(&b->connection, client_id, RESPONSE_MAX, p->security);
     b->connection.is_probing = true;
     return b;
@@ -391,17 +395,27 @@ static void note_launch(struct broker *b, const struct describe_causes_response_
     snprintf(b->launch.name, sizeof b->launch.name, "%.*s", layout->launch_name.len, layout->launch_name.s);
 }
 
+/* In a mixed cluster, only some of the brokers that take turns can tell. */
+static void note_demotions(struct prober *p, const leadership *told) {
+    for (int i = 0; told->is_known && i < p->brokers.n; i++) {
+        struct broker *b = p->brokers.at[i];
+        b->maintenance_ms = leadership_maintenance_ms(told, b->seen.id);
+        b->slow = leadership_slow_mark(told, b->seen.id);
+    }
+}
+
 /* A broker of ottla also reports those of the listeners that this client does not connect to. */
 static void ask_certificates(struct prober *p, struct broker *b) {
     struct describe_causes_request q;
     struct describe_causes_response r;
     describe_causes_request_init(&q);
     q.wants_certificates = true;
-    q.wants_layout = b->certificates == UNASKED; /* the first question on a connection */
+    q.wants_layout = q.wants_leadership = b->certificates == UNASKED; /* the first question on a connection */
     b->certificates = call_broker(p, b, API_DESCRIBE_CAUSES, &q, &r) || r.partial ? SHOWS_ONE : TELLS;
     if (b->certificates != TELLS) return;
 
     note_launch(b, &r.layout);
+    note_demotions(p, &r.leadership);
     b->age = 0;
     b->seen.certificate_end = NULL;
     for (int32_t i = 0; i < r.certificates_n; i++) {
@@ -476,8 +490,11 @@ static void ask_layout(struct prober *p, struct broker *b) {
     struct describe_causes_request q;
     struct describe_causes_response r;
     describe_causes_request_init(&q);
-    q.wants_layout = true;
-    if (!call_broker(p, b, API_DESCRIBE_CAUSES, &q, &r)) p->layout = r.layout;
+    q.wants_layout = q.wants_leadership = true;
+    if (call_broker(p, b, API_DESCRIBE_CAUSES, &q, &r)) return;
+
+    p->layout = r.layout;
+    note_demotions(p, &r.leadership);
 }
 
 static struct broker *next_connected(struct prober *p) {
@@ -564,6 +581,9 @@ static void list_nodes(struct prober *p, const struct quorum_view *q) {
         seen->address = address_text(&p->arena, kstr_of(b->address.host), b->address.port);
         seen->decommissioned = id_list_has(p->layout.decommissioned, p->layout.decommissioned_n, seen->id);
         seen->has_shut_down = id_list_has(p->layout.shut_down, p->layout.shut_down_n, seen->id);
+        seen->is_in_maintenance = b->maintenance_ms >= 0;
+        seen->maintenance_ms = b->maintenance_ms;
+        seen->slow = b->slow;
         see_whether_it_runs(b, q, seen);
 
         if (seen->reply == REPLY_CAME && named++ < ADDRESSES)

@@ -11,6 +11,7 @@
 #include "services/health/survey/seen_symptoms.h"
 
 #include "base/metrics/web.h"
+#include "kafka/config/slow_mark.h"
 #include "kafka/diagnosis/cause.h"
 
 /* ---- the probe ---- */
@@ -42,6 +43,9 @@ struct seen_node {
     int64_t caught_up_ms; /* when a voter was last caught up, by the active controller's clock */
 
     const struct launch *launch; /* as a broker last reported it; NULL: it has not */
+    bool is_in_maintenance;
+    int64_t maintenance_ms; /* wall clock: since when */
+    struct slow_mark slow;
 };
 
 /* A running controller that has no vote, or whose vote belongs to its former disk. */
@@ -93,6 +97,16 @@ static inline struct seen_node *probe_find_node(const struct probe_result *probe
     return NULL;
 }
 
+static inline bool probe_has_in_maintenance(const struct probe_result *probe, int32_t id) {
+    const struct seen_node *node = probe_find_node(probe, id);
+    return node && node->is_in_maintenance;
+}
+
+static inline bool probe_has_as_slow(const struct probe_result *probe, int32_t id) {
+    const struct seen_node *node = probe_find_node(probe, id);
+    return node && node->slow.state != SLOW_NOT;
+}
+
 static inline bool node_is_unreachable(const struct seen_node *n) {
     return n->is_broker ? n->fenced || n->reply == REPLY_MISSING : n->late;
 }
@@ -119,9 +133,10 @@ struct seen_broker {
     int32_t behind;    /* it is not in their ISR, and is not being added to them */
     int32_t slow;    /* the partitions among `behind` in whose ISR it still is (client/diagnosis/stalled.h) */
     int32_t dropped; /* it has left their ISR since the last survey, although it is up */
-    int32_t preferred; /* it is their first replica, */
+    int32_t preferred; /* it is the replica that should lead them, */
     int32_t displaced; /* and is in sync, but another one leads */
 
+    bool is_avoided;       /* as slow */
     bool runs;             /* although it does not answer */
     bool is_cordoned;      /* it takes no new replicas */
     bool is_receiving;     /* `behind` includes replicas that a reassignment is adding */

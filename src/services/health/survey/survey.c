@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/sort.h"
 #include "client/admin/access/acls.h"
+#include "client/admin/leadership.h"
 #include "client/admin/offsets.h"
 #include "client/diagnosis/events.h"
 #include "client/fetch/leaders.h"
@@ -47,6 +48,7 @@ struct taking {
     struct suspect *suspects;
     int suspects_n;
     int64_t began_ms; /* monotonic */
+    leadership leadership;
 };
 
 void surveyor_init(struct surveyor *s) {
@@ -144,8 +146,6 @@ static uint32_t count_replicas(struct survey *out, const partition *p, uint32_t 
         if (!b || p->leader_id < 0) continue;
         b->behind += !is_in;
         b->dropped += b->up && !is_in && (in_sync_before >> k & 1);
-        b->preferred += k == 0;
-        b->displaced += k == 0 && is_in && b->up && p->leader_id != b->id;
     }
     return in_sync;
 }
@@ -202,6 +202,25 @@ static int see_topics(struct taking *w) {
     }
     forget_topics(w->s, false);
     return 0;
+}
+
+/* After see_events, which asks for the preferences. */
+static void count_preferred_leaders(struct taking *w) {
+    for (struct seen_broker *b = w->out->brokers; b < w->out->brokers + w->out->brokers_n; b++)
+        b->is_avoided = leadership_slow_mark(&w->leadership, b->id).state == SLOW_AVOIDED;
+
+    for (const topic *t = w->meta.topics; t < w->meta.topics + w->meta.topics_n; t++) {
+        struct kstr racks = leadership_racks(&w->leadership, t->name);
+
+        for (const partition *p = t->partitions; p < t->partitions + t->partitions_n; p++) {
+            int32_t id = leadership_preferred(&w->leadership, racks, p->replica_nodes, p->replica_nodes_n);
+            struct seen_broker *b = survey_broker(w->out, id);
+            if (!b || p->leader_id < 0) continue;
+
+            b->preferred++;
+            b->displaced += b->up && p->leader_id != id && id_list_has(p->isr_nodes, p->isr_nodes_n, id);
+        }
+    }
 }
 
 /* ---- elections ---- */
@@ -387,8 +406,10 @@ static void see_events(struct taking *w, struct seen_broker *b) {
     describe_causes_request_init(&q);
     q.chapters = 1 << EVENTS_REFUSAL | 1 << EVENTS_ADDRESS | 1 << EVENTS_REPLICA;
     q.wants_lost_state = true;
+    q.wants_leadership = q.wants_racks = !w->leadership.is_known;
     b->hides_events = b->up && !survey_ask(w->s, w->a, b->id, API_DESCRIBE_CAUSES, 0, &q, &r);
     if (!b->up || b->hides_events) return;
+    if (r.leadership.is_known) w->leadership = r.leadership;
     for (int32_t i = 0; i < r.lost_topics_n; i++) see_lost_state(w, r.lost_topics[i], true);
     if (r.has_acls_for_nobody && !out->acls_for_nobody.n) see_acls_for_nobody(w);
 
@@ -485,6 +506,7 @@ int survey_take(struct surveyor *s, struct admin *a, const struct probe_result *
     survey_disks(s, a, probe, out);
     survey_replicas(s, a, &w.meta, out);
     for (int i = 0; i < out->brokers_n; i++) see_events(&w, &out->brokers[i]);
+    count_preferred_leaders(&w);
     survey_symptoms(s, a, &w.meta, out);
     survey_peers(s, a, out);
     survey_copies(s, a, out);

@@ -322,6 +322,7 @@ static bool keeps_cluster_alive(const struct connection *c, int16_t key) {
                                    API_ALLOCATE_PRODUCER_IDS,
                                    API_ASSIGN_REPLICAS_TO_DIRS,
                                    API_REPORT_REPLICAS,
+                                   API_REPORT_DELAYS,
                                    API_ENVELOPE};
     for (size_t i = 0; c->listener != API_BROKER && i < sizeof keys / sizeof *keys; i++)
         if (key == keys[i]) return true;

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "kafka/config/def.h"
 #include "kafka/config/repair.h"
+#include "kafka/config/slow_mark.h"
 #include "kafka/link/state.h"
 #include "node/cluster/image/delta.h"
 #include "node/cluster/image/remote_decisions.h"
@@ -96,7 +97,8 @@ static void add_setting(const struct applying *to, enum recent_change_kind kind,
     const char *before = c->before ? config_set_get(c->before, key) : NULL;
     const char *after = c->after ? config_set_get(c->after, key) : NULL;
     if (before && after && !strcmp(before, after)) return;
-    if (link_key_is_reserved(kstr_of(key)) || config_key_has_decisions(kstr_of(key)))
+    if (link_key_is_reserved(kstr_of(key)) || config_key_has_decisions(kstr_of(key)) ||
+        slow_broker_of(kstr_of(key)) >= 0)
         return; /* ottla's own state */
 
     /* Only brokers have passwords, and a key that is not known may be one. */
