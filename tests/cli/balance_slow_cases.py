@@ -304,6 +304,88 @@ def moves_by_hand_restore_the_throttles() -> None:
         cluster.is_left_clean(own)
 
 
+def racks_of(cluster: Cluster, topic: str) -> list[set[int]]:
+    return [{broker % 3 for broker in p["replicaNodes"]} for p in cluster.entry.partitions(topic)]
+
+
+@case(seconds=600, needs=())
+def a_dozen_nodes_lose_brokers_and_a_rack() -> None:
+    """Three racks of four brokers. A producer writes throughout, and the balancer is killed in between."""
+    racks = tuple(f"rack{number % 3}" for number in range(1, 13))
+    replacing = ("--continuous", "--interval", "1s", "--replace-dead-after", "3s")
+    with Cluster(12, broker_rack=racks, min_insync_replicas=2) as cluster:
+        cluster.fill("orders", ",".join(["1:4:7", "2:5:8", "3:6:9", "10:11:12", "4:5:6", "7:8:9"] * 3), 3)
+
+        def await_in_sync() -> None:
+            wait_for(lambda: not cluster.moving() and all(len(p["isrNodes"]) == 3 for p in cluster.entry.partitions("orders")), "ISRs", 90)
+
+        def await_replaced(number: int) -> None:
+            wait_for(lambda: not cluster.replicas("orders")[number], f"broker {number} to be replaced", 120, pause=0.3)
+
+        with producing(cluster, "orders") as written:
+            cluster.ottla(*BALANCE)
+            equal(racks_of(cluster, "orders"), [{0, 1, 2}] * 18, "the racks of each partition")
+            await_in_sync()
+
+            # Two brokers, and then their whole rack: nothing is rebuilt.
+            placed = cluster.replicas("orders")
+            with cluster.balancer(*replacing) as balancer:
+                for number in 2, 5, 8, 11:
+                    cluster[number].kill()
+                    if number > 2:
+                        balancer.wait_for("several brokers are down")
+                for number in 2, 5, 8, 11:
+                    cluster[number].start()
+                await_in_sync()
+                equal((cluster.replicas("orders"), "is dead" in balancer.said()), (placed, False), "the replicas, and whether one was dead")
+
+            cluster[6].kill()
+            with cluster.balancer(*replacing, *CRAWL) as balancer:
+                balancer.wait_for("broker 6 is dead: rebuilding")
+                cluster.wait_for_moves()
+                check(cluster.throttles(), "the copies are not throttled")
+            cluster.ottla("config", "set", "broker", "default", *(f"{key}=00100000000" for key in RATES))
+
+            with cluster.balancer(*replacing) as balancer:
+                await_replaced(6)
+                await_in_sync()
+                cluster[8].kill()  # the first dead broker has no replicas, so it does not count any more
+                await_replaced(8)
+                await_in_sync()
+                balancer.process.terminate()
+                balancer.ends_with(0)
+
+        cluster.is_left_clean()
+        equal(racks_of(cluster, "orders"), [{0, 1, 2}] * 18, "the racks of each partition")
+        records = cluster.ottla("consume", "orders", "-e").split()
+        equal(sorted((r for r in records if r.isdigit()), key=int), written, "records written meanwhile")
+        equal(len(records), 5400 + len(written), "all records")
+
+
+@case(seconds=240, needs=())
+def a_dead_broker_is_not_always_replaced() -> None:
+    replacing = ("--continuous", "--interval", "1s", "--replace-dead-after", "1s")
+    with Cluster(5, broker_rack=tuple("aaaab")) as cluster:
+        cluster.fill("orders", "5:4", 1)
+        cluster.fill("lonely", "4", 1)
+        cluster[5].kill()
+        with cluster.balancer(*replacing) as balancer:
+            balancer.wait_for("no broker of its rack is known to run")
+            balancer.process.terminate()
+            balancer.ends_with(0)
+
+        cluster[5].start()
+        cluster.ottla("cluster", "health", "--wait", "60")
+        cluster.ottla("cluster", "maintenance", "start", "4", "--force")
+        cluster[4].kill()
+        with cluster.balancer(*replacing) as balancer:
+            balancer.wait_for("broker 4 is")
+            equal(cluster.replicas("orders")[4], 1, "the replicas of a broker in maintenance")
+            cluster.ottla("cluster", "maintenance", "stop", "4")
+            balancer.wait_for("1 replica of broker 4 cannot be rebuilt")
+            wait_for(lambda: not cluster.replicas("orders")[4], "the other replica to be rebuilt", 90)
+
+
 @case(needs=())
 def wrong_options() -> None:
     """Each is refused as wrong usage, and a cluster without topics has nothing to move."""
@@ -311,6 +393,7 @@ def wrong_options() -> None:
         for wrong in (
             "--dry-run --continuous",
             "--interval 5m",
+            "--replace-dead-after 1h",
             "--continuous --interval 3600",
             "--window soon",
             "--throttle 0",

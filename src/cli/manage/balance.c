@@ -23,6 +23,8 @@ const struct cli_option cluster_balance_options[] = {
     {0, "dry-run", NULL, "show the loads before and after, and change nothing"},
     {0, "continuous", NULL, "keep balancing until stopped"},
     {0, "interval", "DURATION", "with --continuous: the pause between runs (default: 5m)"},
+    {0, "replace-dead-after", "DURATION",
+     "with --continuous: rebuild the replicas of a broker that stays down so long"},
     {0, "throttle", "BYTES", "bytes per second that each broker copies (k, m, g; default: 50m)"},
     {0, "tolerance", "PERCENT", "how many percent the loads of two brokers may differ (default: 10)"},
     {0, "max-disk", "PERCENT", "fill no disk beyond this percentage (default: 85)"},
@@ -109,7 +111,8 @@ static int balance_continuously(const struct cli *c, struct admin *a, const stru
         was_idle = is_done && result.moved == 0;
         fflush(stdout);
 
-        int64_t next = clock_mono_ms() + interval_ms;
+        bool has_dead = o->deaths && o->deaths->broker >= 0 && interval_ms > DEATH_WATCH_PAUSE_MS;
+        int64_t next = clock_mono_ms() + (has_dead ? DEATH_WATCH_PAUSE_MS : interval_ms);
         while (!kafka_interrupted() && clock_mono_ms() < next) clock_sleep_ms(SIGNAL_CHECK_MS);
     }
     return 0;
@@ -119,6 +122,9 @@ int cluster_balance(struct cli *c) {
     bool is_dry = cli_has(c, "dry-run"), is_continuous = cli_has(c, "continuous");
     if (is_dry && is_continuous) return cli_wrong_usage("use either --dry-run or --continuous");
     if (cli_has(c, "interval") && !is_continuous) return cli_wrong_usage("--interval needs --continuous");
+    if (cli_has(c, "replace-dead-after") && !is_continuous)
+        return cli_wrong_usage("--replace-dead-after needs --continuous; to replace a broker now, use ottla "
+                               "cluster decommission");
 
     struct balance_options o = {.is_stopped = kafka_interrupted, .report = print_progress};
     o.show_plan = c->json ? NULL : balance_print_plan;
@@ -128,6 +134,9 @@ int cluster_balance(struct cli *c) {
     o.wait_ms = cli_number(c, "wait", 0, INT32_MAX, 600) * SECOND_MS;
     o.window_ms = cli_duration_ms(c, "window", SECOND_MS, WEEK_MS, HOUR_MS);
     int64_t interval_ms = cli_duration_ms(c, "interval", SECOND_MS, WEEK_MS, INT64_C(5) * MINUTE_MS);
+    struct death_watch deaths = {cli_duration_ms(c, "replace-dead-after", SECOND_MS, WEEK_MS, 0),
+                                 .broker = -1};
+    if (deaths.dead_after_ms > 0) o.deaths = &deaths;
     if (c->failed) return c->failed;
 
     struct admin a;

@@ -6,6 +6,7 @@
 #include "client/balance/plan.h"
 
 static const char *state_of(const struct snapshot *s, int32_t broker) {
+    if (s->layout.brokers[broker].is_dead) return "dead";
     if (s->brokers[broker].is_cordoned) return "cordoned";
     return s->layout.brokers[broker].is_open ? "active" : "excluded";
 }
@@ -62,7 +63,7 @@ static void print_disks(const struct balance_plan *plan) {
     table_init(&t, headings, 4);
     for (int32_t i = 0; i < s->layout.brokers_n; i++) {
         const struct layout_broker *b = &s->layout.brokers[i];
-        for (int32_t d = b->first_disk; d < b->first_disk + b->disks_n; d++) {
+        for (int32_t d = b->first_disk; !b->is_dead && d < b->first_disk + b->disks_n; d++) {
             const struct layout_disk *before = &s->layout.disks[d], *after = &plan->after.disks[d];
             table_add(&t, "%d", s->brokers[i].id);
             table_adds(&t, s->paths[d]);

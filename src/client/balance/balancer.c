@@ -1,6 +1,7 @@
 /* See balancer.h. An attempt goes:
  *
  *     lock → follow what a killed balancer left → wait until well → plan → steps
+ *     (a plan that repairs has nothing else, and another attempt follows it)
  *     a step: throttle → look again → begin → follow → remove the throttle → wait until well → elect
  *
  * Whatever upsets an attempt (a dead broker, a lost lock, an outdated plan) ends it. The next one starts from
@@ -10,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/id_list.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "client/balance/throttle.h"
@@ -20,6 +22,7 @@ enum {
     PAUSE_MAX_MS = 3000,
     REPORT_MS = 30000,
     STALL_MS = 600000, /* a step that gets no closer to its end for this long is given up */
+    UNSEEN_MS = 60000, /* a broker may have been back during a longer pause between two looks */
     ATTEMPTS = 4,      /* in a row that move nothing */
     LINE = 256,
 };
@@ -70,10 +73,34 @@ static void report_unknown_exclusions(const struct balance_options *o, const str
 
 /* ---- looking and waiting ---- */
 
+static bool is_timing_death(const struct death_watch *w) {
+    return w && w->broker >= 0 && w->seen_ms - w->since_ms < w->dead_after_ms;
+}
+
+/* -1: none. */
+static int32_t find_dead_broker(const struct death_watch *w) {
+    if (!w || is_timing_death(w) || clock_mono_ms() - w->seen_ms > UNSEEN_MS) return -1;
+    return w->broker;
+}
+
+static void watch_deaths(struct death_watch *w, const struct snapshot *s, const struct balance_options *o) {
+    int64_t now = clock_mono_ms();
+    bool is_excluded = id_list_has(o->excluded, o->excluded_n, s->down_id);
+    int32_t broker = s->are_several_down || is_excluded ? -1 : s->down_id;
+
+    if (broker != w->broker || now - w->seen_ms > UNSEEN_MS) w->since_ms = now;
+    w->broker = broker;
+    w->seen_ms = now;
+}
+
 static int refresh(struct balancer *b) {
+    const struct balance_options *o = b->options;
     int64_t start = clock_mono_ms();
     arena_reset(&b->admin->arena);
-    int status = snapshot_take(b->admin, &b->lock, b->options->excluded, b->options->excluded_n, &b->now);
+
+    struct snapshot_scope scope = {o->excluded, o->excluded_n, find_dead_broker(o->deaths)};
+    int status = snapshot_take(b->admin, &b->lock, scope, &b->now);
+    if (!status && o->deaths) watch_deaths(o->deaths, &b->now, o);
     b->refresh_ms = clock_mono_ms() - start;
     return status;
 }
@@ -117,7 +144,14 @@ static int wait_until_well(struct balancer *b) {
     for (int64_t since = clock_mono_ms();;) {
         int status = pause_and_refresh(b);
         if (status || !b->now.obstacle) return status;
-        if (report_waiting(b, since, b->now.obstacle)) return GIVE_UP;
+
+        /* The pause between two runs would make the count begin again. */
+        if (is_timing_death(b->options->deaths)) since = clock_mono_ms() + PAUSE_MAX_MS;
+        bool are_too_many_down = b->options->deaths && b->now.are_several_down;
+        if (report_waiting(b, since,
+                           are_too_many_down ? "several brokers are down, so none is replaced"
+                                             : b->now.obstacle))
+            return GIVE_UP;
     }
 }
 
@@ -223,20 +257,38 @@ static int finish_earlier_step(struct balancer *b) {
     return follow_step(b);
 }
 
+static void report_repairs(struct balancer *b) {
+    struct repairs r = b->plan.repairs;
+    char count[COUNT_TEXT];
+    if (r.replaced > 0)
+        report(b, "broker %d is dead: rebuilding %s on other brokers", b->now.down_id,
+               format_count(count, r.replaced, "replica"));
+    if (r.left > 0)
+        report(b,
+               "%s of broker %d cannot be rebuilt: there is no leader to copy from, or no broker with "
+               "room in a suitable rack",
+               format_count(count, r.left, "replica"), b->now.down_id);
+    if (r.spread > 0) report(b, "moving %s to other racks first", format_count(count, r.spread, "replica"));
+}
+
 static int attempt_balance(struct balancer *b) {
     const struct balance_options *o = b->options;
     int status = wait_for_lock(b);
     if (!status) status = finish_earlier_step(b);
     if (!status) status = wait_until_well(b);
     if (!status) status = snapshot_measure_traffic(b->admin, &b->lock, o->window_ms, &b->now);
-    if (!status) status = balance_plan_make(b->admin, &b->now, o->limits, &b->plan);
+    if (!status) status = balance_plan_make(b->admin, &b->now, o->limits, true, &b->plan);
     if (status) return status;
 
     keep_arena(b);
     if (b->plan.moves_n > 0) report_unknown_exclusions(o, &b->now);
     b->result->is_even = b->plan.is_even;
     if (b->plan.moves_n > 0 && o->show_plan) o->show_plan(&b->plan);
-    return run_plan(b);
+    report_repairs(b);
+
+    status = run_plan(b);
+    bool has_repaired = b->plan.repairs.replaced > 0 || b->plan.repairs.spread > 0;
+    return !status && has_repaired ? PLAN_AGAIN : status;
 }
 
 static int repeat_attempts(struct balancer *b) {
@@ -287,10 +339,11 @@ int balancer_preview(struct admin *a, const struct balance_options *o, struct ba
     struct balance_lock none = {0};
     struct snapshot s;
     arena_reset(&a->arena);
-    if (snapshot_take(a, &none, o->excluded, o->excluded_n, &s)) return ADMIN_FAILED;
+    if (snapshot_take(a, &none, (struct snapshot_scope){o->excluded, o->excluded_n, -1}, &s))
+        return ADMIN_FAILED;
     if (s.obstacle) return admin_fail(a, "cannot plan now: %s; see ottla cluster health", s.obstacle);
 
     report_unknown_exclusions(o, &s);
     if (snapshot_measure_traffic(a, &none, o->window_ms, &s)) return ADMIN_FAILED;
-    return balance_plan_make(a, &s, o->limits, plan);
+    return balance_plan_make(a, &s, o->limits, false, plan);
 }

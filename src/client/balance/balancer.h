@@ -5,6 +5,17 @@
 
 #include "client/balance/plan.h"
 
+/* How long the only broker that is down has been so. Nothing but the balancer's own looks counts as
+ * evidence. */
+struct death_watch {
+    int64_t dead_after_ms;
+    int32_t broker; /* -1: none is down, or several are */
+    /* Monotonic: the first and the last of the looks in a row that found it down. */
+    int64_t since_ms, seen_ms;
+};
+
+enum { DEATH_WATCH_PAUSE_MS = 30000 }; /* the longest between two runs that keeps the count */
+
 struct balance_options {
     struct planner_limits limits;
     int64_t rate;            /* bytes a second that each broker copies */
@@ -12,6 +23,7 @@ struct balance_options {
     int64_t wait_ms;         /* for the lock, and each time for the cluster to be well */
     const int32_t *excluded; /* ids of brokers that take no part; not in the admin's arena */
     int32_t excluded_n;
+    struct death_watch *deaths; /* it lasts from run to run; NULL: no broker ever counts as dead */
 
     bool (*is_stopped)(void);                           /* the user wants it to end */
     void (*report)(const char *line);                   /* receives each line of progress */

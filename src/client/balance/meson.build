@@ -1,1 +1,1 @@
-sources += files('balancer.c', 'lock.c', 'plan.c', 'planner.c', 'snapshot.c', 'step.c', 'throttle.c')
+sources += files('balancer.c', 'lock.c', 'plan.c', 'planner.c', 'repair.c', 'snapshot.c', 'step.c', 'throttle.c')

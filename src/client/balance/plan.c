@@ -46,22 +46,26 @@ static bool add_move(struct arena *arena, struct balance_plan *plan, int32_t ind
     }
 
     /* The planner counts preferred leaders, so its result holds only once they lead. */
-    bool may_lead = !after->is_pinned && s->layout.brokers[after->replicas[0].broker].is_open;
-    bool changes_leader = m.to.replicas[0] != m.from[0] || (may_lead && m.to.replicas[0] != now->leader);
+    int32_t place = layout_find_leader(after), leader = m.to.replicas[place];
+    bool may_lead = !after->is_pinned && s->layout.brokers[after->replicas[place].broker].is_open;
+    bool changes_leader = leader != m.from[place] || (may_lead && leader != now->leader);
     if (m.copies > 0 || changes_leader) plan->moves[plan->moves_n++] = m;
     plan->bytes += m.copies * m.bytes;
     return true;
 }
 
 int balance_plan_make(struct admin *a, const struct snapshot *s, struct planner_limits limits,
-                      struct balance_plan *plan) {
+                      bool repairs_first, struct balance_plan *plan) {
     *plan = (struct balance_plan){.before = *s};
     layout_count(&plan->before.layout);
     plan->moves = arena_calloc(&a->arena, (size_t)s->layout.partitions_n + 1, sizeof *plan->moves);
     if (!plan->moves || !copy_layout(&a->arena, &s->layout, &plan->after))
         return admin_fail(a, "too many partitions");
 
-    plan->is_even = planner_balance(&plan->after, limits);
+    struct repairs repairs = plan->repairs = repair_layout(&plan->after, limits.max_disk);
+    plan->only_repairs = repairs.replaced > 0 || repairs.left > 0 || (repairs_first && repairs.spread > 0);
+    if (!plan->only_repairs) plan->is_even = planner_balance(&plan->after, limits);
+
     for (int32_t i = 0; i < s->layout.partitions_n; i++)
         if (!add_move(&a->arena, plan, i)) return admin_fail(a, "too many partitions");
     return 0;
@@ -71,9 +75,11 @@ bool balance_plan_is_current(const struct balance_plan *plan, const struct snaps
     const struct snapshot *then = &plan->before;
     if (then->layout.brokers_n != now->layout.brokers_n || then->layout.disks_n != now->layout.disks_n)
         return false;
+    if (then->preferences != now->preferences) return false;
 
     for (int32_t i = 0; i < now->layout.brokers_n; i++)
         if (then->brokers[i].id != now->brokers[i].id ||
+            then->layout.brokers[i].is_dead != now->layout.brokers[i].is_dead ||
             !kstr_equal(then->brokers[i].rack, now->brokers[i].rack))
             return false;
     for (int32_t i = 0; i < now->layout.disks_n; i++)

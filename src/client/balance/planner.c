@@ -69,10 +69,26 @@ static int64_t load_of(const struct layout_partition *p, int load) {
     return load == LOAD_TRAFFIC || load == LOAD_LEADER_TRAFFIC ? p->traffic : 1;
 }
 
+static int32_t rank_of(const struct layout_partition *p, int32_t broker) {
+    return p->ranks ? p->ranks[broker] : 0;
+}
+
+int32_t layout_find_leader(const struct layout_partition *p) {
+    int32_t best = 0;
+    for (int32_t i = 1; p->ranks && i < p->replicas_n; i++)
+        if (rank_of(p, p->replicas[i].broker) < rank_of(p, p->replicas[best].broker)) best = i;
+    return best;
+}
+
+static bool is_led_by(const struct layout_partition *p, int32_t broker) {
+    return p->replicas[layout_find_leader(p)].broker == broker;
+}
+
 /* Adds the partition to the loads of its brokers and disks (sign 1), or takes it off (-1). */
 static void count_partition(struct layout *l, const struct layout_partition *p, int sign) {
+    int32_t leader = layout_find_leader(p);
     for (int32_t i = 0; i < p->replicas_n; i++) {
-        for (int load = 0; load < (i == 0 ? LOADS : LOAD_LEADERS); load++)
+        for (int load = 0; load < (i == leader ? LOADS : LOAD_LEADERS); load++)
             l->brokers[p->replicas[i].broker].load[load] += sign * load_of(p, load);
         l->disks[p->replicas[i].disk].bytes += sign * p->bytes;
     }
@@ -119,7 +135,7 @@ static bool narrows_gap(double gap, double shift, double tolerance) {
 
 /* How much of the load leaves the broker with the partition, which may be NULL. */
 static double carried_load(const struct layout_partition *part, int32_t broker, int load) {
-    if (!part || (load >= LOAD_LEADERS && part->replicas[0].broker != broker)) return 0;
+    if (!part || (load >= LOAD_LEADERS && !is_led_by(part, broker))) return 0;
     return (double)load_of(part, load);
 }
 
@@ -159,25 +175,30 @@ static bool keeps_racks(const struct layout *l, const struct layout_partition *p
     return in_new <= in_old;
 }
 
-/* The broker's disk that is emptiest with these bytes; -1: none has room. */
-static int32_t choose_disk(const struct planner *p, int32_t broker, int64_t bytes) {
-    const struct layout_broker *b = &p->layout->brokers[broker];
-    const struct layout_disk *disks = p->layout->disks;
+int32_t layout_choose_disk(const struct layout *l, int32_t broker, int64_t bytes, double max_disk) {
+    const struct layout_broker *b = &l->brokers[broker];
+    const struct layout_disk *disks = l->disks;
     int32_t best = -1;
 
     /* The first disk takes turns, or all empty partitions would land on the same one. */
     for (int32_t i = 0; i < b->disks_n; i++) {
         int32_t d = b->first_disk + (int32_t)((b->load[LOAD_REPLICAS] + i) % b->disks_n);
-        if (!layout_has_room(&disks[d], bytes, p->limits.max_disk)) continue;
+        if (!layout_has_room(&disks[d], bytes, max_disk)) continue;
         if (best < 0 || fill_of(&disks[d], bytes) < fill_of(&disks[best], bytes)) best = d;
     }
     return best;
 }
 
+static int32_t choose_disk(const struct planner *p, int32_t broker, int64_t bytes) {
+    return layout_choose_disk(p->layout, broker, bytes, p->limits.max_disk);
+}
+
 static bool may_move(const struct planner *p, const struct layout_partition *part, struct pair pair,
                      struct goal goal) {
+    if (rank_of(part, pair.to) != rank_of(part, pair.from)) return false;
+
     bool is_there = layout_find_replica(part, pair.to) >= 0;
-    if (!goal.copies) return is_there && part->replicas[0].broker == pair.from;
+    if (!goal.copies) return is_there && is_led_by(part, pair.from);
     return !is_there && keeps_racks(p->layout, part, pair) && choose_disk(p, pair.to, part->bytes) >= 0;
 }
 
@@ -196,7 +217,7 @@ static double score_move(const struct planner *p, const struct layout_partition 
 
 /* ---- between brokers ---- */
 
-static void move_replica(struct layout *l, struct layout_partition *p, int32_t from,
+void layout_move_replica(struct layout *l, struct layout_partition *p, int32_t from,
                          struct layout_replica to) {
     struct layout_replica *replica = &p->replicas[layout_find_replica(p, from)];
     l->disks[replica->disk].used -= p->bytes;
@@ -208,11 +229,11 @@ static void move_replica(struct layout *l, struct layout_partition *p, int32_t f
 }
 
 static void move_leader(struct layout *l, struct layout_partition *p, int32_t to) {
-    int32_t place = layout_find_replica(p, to);
-    struct layout_replica old = p->replicas[0];
+    int32_t place = layout_find_replica(p, to), leader = layout_find_leader(p);
+    struct layout_replica old = p->replicas[leader];
 
     count_partition(l, p, -1);
-    p->replicas[0] = p->replicas[place];
+    p->replicas[leader] = p->replicas[place];
     p->replicas[place] = old;
     count_partition(l, p, 1);
 }
@@ -230,8 +251,8 @@ static void make_move(struct planner *p, struct pair pair, int place, struct goa
         return;
     }
 
-    move_replica(p->layout, part, pair.from,
-                 (struct layout_replica){pair.to, choose_disk(p, pair.to, part->bytes)});
+    layout_move_replica(p->layout, part, pair.from,
+                        (struct layout_replica){pair.to, choose_disk(p, pair.to, part->bytes)});
     from->topic_replicas[part->topic]--;
     to->topic_replicas[part->topic]++;
     vec_push(&to->partitions, from->partitions.at[place]);
@@ -388,7 +409,8 @@ static bool make_best_disk_move(struct planner *p, int32_t broker) {
     }
 
     if (best)
-        move_replica(l, best, broker, (struct layout_replica){broker, choose_disk(p, broker, best->bytes)});
+        layout_move_replica(l, best, broker,
+                            (struct layout_replica){broker, choose_disk(p, broker, best->bytes)});
     return best != NULL;
 }
 

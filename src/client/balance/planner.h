@@ -4,7 +4,9 @@
  * 1. A partition keeps its number of replicas. It never loses a rack, and its fullest rack never grows.
  * 2. A broker that is not open neither gains nor loses anything. A pinned partition stays as it is.
  * 3. A disk gains a replica only if it is open, and stays within the limit.
- * 4. Planning again changes nothing. */
+ * 4. Planning again changes nothing.
+ * 5. A replica or a leadership moves only between brokers of the same rank, so preferred racks keep
+ *    theirs. */
 #ifndef OTTLA_CLIENT_BALANCE_PLANNER_H
 #define OTTLA_CLIENT_BALANCE_PLANNER_H
 
@@ -25,6 +27,8 @@ struct layout_broker {
     int32_t rack;
     int32_t first_disk, disks_n;
     bool is_open;        /* it takes part */
+    bool is_dead;        /* its replicas are to be rebuilt elsewhere; it is not open */
+    bool lacks_rack;     /* no other broker has its `rack` then */
     int64_t load[LOADS]; /* from layout_count */
 };
 
@@ -33,11 +37,12 @@ struct layout_replica {
 };
 
 struct layout_partition {
-    struct layout_replica *replicas; /* the preferred leader first */
+    struct layout_replica *replicas;
     int32_t replicas_n, topic;
     int64_t bytes;   /* the size of one replica */
     int64_t traffic; /* bytes a second that producers write */
     bool is_pinned;
+    const int32_t *ranks; /* for each broker, as leader_rank gives them; NULL: all are equal */
 };
 
 /* The caller owns the arrays. */
@@ -57,8 +62,16 @@ struct planner_limits {
 void layout_count(struct layout *l);
 /* The place of the broker among the partition's replicas; -1: it has none. */
 int32_t layout_find_replica(const struct layout_partition *p, int32_t broker);
+/* The place of the preferred leader: the first replica with the lowest rank. All its brokers must be
+ * known. */
+int32_t layout_find_leader(const struct layout_partition *p);
 /* May the disk take that many more bytes? */
 bool layout_has_room(const struct layout_disk *d, int64_t bytes, double max_disk);
+/* The broker's disk that is emptiest with these bytes; -1: none has room. */
+int32_t layout_choose_disk(const struct layout *l, int32_t broker, int64_t bytes, double max_disk);
+/* Moves the partition's replica off that broker, and updates the loads and `used`. */
+void layout_move_replica(struct layout *l, struct layout_partition *p, int32_t from,
+                         struct layout_replica to);
 
 /* Rearranges the replicas in place, and updates the loads and `used`. Returns whether all loads are even now;
  * racks, full disks or large partitions may prevent that. Aborts without memory. */

@@ -2,10 +2,13 @@
 
 #include <stdlib.h>
 
+#include "api/describe_cluster.h"
+#include "base/hashmap.h"
 #include "base/id_list.h"
 #include "base/io/clock.h"
 #include "base/sort.h"
 #include "client/admin/brokers.h"
+#include "client/admin/leadership.h"
 #include "client/admin/offsets.h"
 
 typedef struct metadata_response_metadata_response_partition partition_metadata;
@@ -43,7 +46,42 @@ static void note_obstacle(struct snapshot *s, const char *text) {
 
 /* ---- metadata ---- */
 
-static int add_brokers(struct admin *a, struct snapshot *s, struct metadata_response *r) {
+/* Adds the dead broker to those of the metadata, which lists only active ones. Many brokers that go down
+ * together usually come back, and the others could not take their replicas. So the rest of its rack must
+ * run. */
+static int list_dead_broker(struct admin *a, struct snapshot *s, int32_t id, struct metadata_response *r) {
+    struct describe_cluster_request q;
+    struct describe_cluster_response all = {0};
+    describe_cluster_request_init(&q);
+    q.include_fenced_brokers = true;
+    if (admin_ask(a, API_DESCRIBE_CLUSTER, &q, &all)) return ADMIN_FAILED;
+
+    struct metadata_response_metadata_response_broker dead = {.node_id = id, .rack = KSTR_NULL};
+    for (int32_t i = 0; i < all.brokers_n; i++)
+        if (all.brokers[i].broker_id == id) dead.rack = all.brokers[i].rack;
+
+    bool has_racks = false, has_neighbour = false;
+    for (int32_t i = 0; i < r->brokers_n; i++) {
+        has_racks |= r->brokers[i].rack.len > 0;
+        has_neighbour |= dead.rack.len > 0 && kstr_equal(r->brokers[i].rack, dead.rack);
+    }
+    if (has_racks && !has_neighbour)
+        note_obstacle(
+            s, arena_printf(&a->arena, "broker %d is dead, but no broker of its rack is known to run", id));
+
+    typeof(r->brokers) brokers = arena_calloc(&a->arena, (size_t)r->brokers_n + 1, sizeof *brokers);
+    if (!brokers) return admin_fail(a, "too many brokers");
+    memcpy(brokers, r->brokers, (size_t)r->brokers_n * sizeof *brokers);
+    brokers[r->brokers_n++] = dead;
+    r->brokers = brokers;
+    return 0;
+}
+
+static int add_brokers(struct admin *a, struct snapshot *s, int32_t dead_id, struct metadata_response *r) {
+    for (int32_t i = 0; i < r->brokers_n; i++)
+        if (r->brokers[i].node_id == dead_id) dead_id = -1;
+    if (dead_id >= 0 && list_dead_broker(a, s, dead_id, r)) return ADMIN_FAILED;
+
     s->brokers = arena_calloc(&a->arena, (size_t)r->brokers_n + 1, sizeof *s->brokers);
     s->layout.brokers = arena_calloc(&a->arena, (size_t)r->brokers_n + 1, sizeof *s->layout.brokers);
     if (!s->brokers || !s->layout.brokers) return admin_fail(a, "too many brokers");
@@ -56,10 +94,16 @@ static int add_brokers(struct admin *a, struct snapshot *s, struct metadata_resp
         /* A rack has the number of its first broker. A broker without one is a rack of its own. */
         int32_t first = rack.len > 0 ? 0 : i;
         while (!kstr_equal(s->brokers[first].rack, rack)) first++;
-        s->layout.brokers[i].rack = first;
+        s->layout.brokers[i] = (struct layout_broker){
+            .rack = first, .is_dead = s->brokers[i].id == dead_id, .lacks_rack = rack.len <= 0};
     }
     s->layout.brokers_n = r->brokers_n;
     return 0;
+}
+
+static void note_down(struct snapshot *s, int32_t id) {
+    s->are_several_down |= s->down_id >= 0 && s->down_id != id;
+    s->down_id = id;
 }
 
 static int add_partition(struct admin *a, struct snapshot *s, int32_t topic, const partition_metadata *p) {
@@ -73,14 +117,27 @@ static int add_partition(struct admin *a, struct snapshot *s, int32_t topic, con
     s->layout.partitions[index] =
         (struct layout_partition){.replicas = replicas, .replicas_n = n, .topic = topic};
 
+    int32_t dead = 0;
     for (int32_t i = 0; i < n; i++) {
         replicas[i] = (struct layout_replica){snapshot_find_broker(s, at.replicas[i]), -1};
         logs[i].future_disk = -1;
+        if (replicas[i].broker >= 0 && !s->layout.brokers[replicas[i].broker].is_dead) continue;
+
+        note_down(s, at.replicas[i]);
         if (replicas[i].broker < 0)
             note_obstacle(s, arena_printf(&a->arena, "broker %d is down", at.replicas[i]));
+        else
+            dead++;
+    }
+
+    /* Nothing can be copied from it, but that must not keep the other partitions from getting their
+     * copies. */
+    if (dead > 0 && p->leader_id < 0) {
+        s->layout.partitions[index].is_pinned = true;
+        return 0;
     }
     if (p->leader_id < 0 || n < 1) note_obstacle(s, "a partition has no leader");
-    if (p->isr_nodes_n < n) note_obstacle(s, "some replicas are out of sync");
+    if (p->isr_nodes_n < n - dead) note_obstacle(s, "some replicas are out of sync");
     return 0;
 }
 
@@ -109,6 +166,49 @@ static void add_reassignments(struct snapshot *s, const struct list_partition_re
             int32_t index = snapshot_find_partition(s, r->topics[t].name, going->partition_index);
             if (index >= 0) s->partitions[index].going = going;
         }
+}
+
+/* ---- who should lead ---- */
+
+/* NULL: no memory. */
+static const int32_t *rank_brokers(struct admin *a, const struct snapshot *s, const leadership *l,
+                                   struct kstr racks) {
+    int32_t *ranks = arena_calloc(&a->arena, (size_t)s->layout.brokers_n + 1, sizeof *ranks);
+    for (int32_t i = 0; ranks && i < s->layout.brokers_n; i++)
+        ranks[i] = leadership_rank(l, racks, s->brokers[i].id);
+    return ranks;
+}
+
+static int add_ranks(struct admin *a, struct snapshot *s) {
+    struct leadership_answer answer;
+    if (!leadership_try(a, -1, &answer)) return 0;
+    const leadership *l = &answer.told;
+
+    /* It may be stopped at any moment, and its leaderships will come back. */
+    if (l->maintenance_n > 0)
+        note_obstacle(s, arena_printf(&a->arena, "broker %d is in maintenance", l->maintenance->broker));
+    if (l->slow_n > 0)
+        note_obstacle(s, arena_printf(&a->arena, "broker %d is slow, or was lately", l->slow->broker));
+    for (int32_t i = 0; i < l->topic_racks_n; i++) {
+        s->preferences =
+            hash_bytes(l->topic_racks[i].topic.s, (size_t)l->topic_racks[i].topic.len, s->preferences);
+        s->preferences =
+            hash_bytes(l->topic_racks[i].racks.s, (size_t)l->topic_racks[i].racks.len, s->preferences);
+    }
+    if (s->obstacle) return 0; /* a replica's broker may be unknown */
+
+    /* Neighbours are mostly of one topic, or share the default. */
+    struct kstr ranked = KSTR_NULL;
+    const int32_t *ranks = NULL;
+    for (int32_t i = 0; i < s->layout.partitions_n; i++) {
+        struct kstr racks = leadership_racks(l, s->partitions[i].at.topic);
+        if (racks.len <= 0) continue;
+
+        if (!kstr_equal(racks, ranked)) ranks = rank_brokers(a, s, l, ranked = racks);
+        if (!ranks) return admin_fail(a, "too many topics");
+        s->layout.partitions[i].ranks = ranks;
+    }
+    return 0;
 }
 
 /* ---- log directories ---- */
@@ -159,6 +259,20 @@ static int add_disk(struct admin *a, struct snapshot *s, int32_t broker, const l
     return 0;
 }
 
+/* Stands for all disks of the dead broker. */
+static void add_unknown_disk(struct snapshot *s, int32_t broker) {
+    struct layout *l = &s->layout;
+    struct layout_replica where = {broker, l->disks_n++};
+    s->paths[where.disk] = KSTR("");
+    l->disks[where.disk] = (struct layout_disk){.capacity = 1};
+    l->brokers[broker].disks_n = 1;
+
+    for (struct layout_partition *p = l->partitions; p < l->partitions + l->partitions_n; p++) {
+        int32_t place = layout_find_replica(p, broker);
+        if (place >= 0) p->replicas[place] = where;
+    }
+}
+
 static int add_disks(struct admin *a, struct balance_lock *lock, struct snapshot *s) {
     struct layout *l = &s->layout;
     struct describe_log_dirs_response *answers =
@@ -167,6 +281,9 @@ static int add_disks(struct admin *a, struct balance_lock *lock, struct snapshot
 
     size_t room = 1;
     for (int32_t i = 0; i < l->brokers_n; i++) {
+        room += l->brokers[i].is_dead;
+        if (l->brokers[i].is_dead) continue;
+
         /* A silent broker must not use up the lock's time. */
         if (broker_try_logs(a, s->brokers[i].id, NULL, -1, a->timeout_ms / 3, &answers[i])) {
             answers[i] = (struct describe_log_dirs_response){0};
@@ -184,6 +301,11 @@ static int add_disks(struct admin *a, struct balance_lock *lock, struct snapshot
 
     for (int32_t i = 0; i < l->brokers_n; i++) {
         l->brokers[i].first_disk = l->disks_n;
+        if (l->brokers[i].is_dead) {
+            add_unknown_disk(s, i);
+            continue;
+        }
+
         sort_by(answers[i].results, answers[i].results_n, log_dir);
         for (int32_t d = 0; d < answers[i].results_n; d++)
             if (add_disk(a, s, i, &answers[i].results[d])) return ADMIN_FAILED;
@@ -204,40 +326,42 @@ static void check_replicas(struct admin *a, struct snapshot *s, int32_t index) {
     }
 }
 
-int snapshot_take(struct admin *a, struct balance_lock *lock, const int32_t *excluded, int32_t n,
+int snapshot_take(struct admin *a, struct balance_lock *lock, struct snapshot_scope scope,
                   struct snapshot *s) {
     struct list_partition_reassignments_response going = {0};
     struct metadata_response all = {0};
-    *s = (struct snapshot){0};
+    *s = (struct snapshot){.down_id = -1};
     if (moves_ask(a, &going) || admin_metadata(a, NULL, 0, &all)) return ADMIN_FAILED;
 
     if (going.topics_n > 0) note_obstacle(s, "another reassignment is running");
-    if (add_brokers(a, s, &all) || add_topics(a, s, &all) || add_disks(a, lock, s)) return ADMIN_FAILED;
+    if (add_brokers(a, s, scope.dead_id, &all) || add_topics(a, s, &all) || add_disks(a, lock, s))
+        return ADMIN_FAILED;
     add_reassignments(s, &going);
+    if (add_ranks(a, s)) return ADMIN_FAILED;
 
     for (int32_t i = 0; i < s->layout.partitions_n; i++) check_replicas(a, s, i);
     for (int32_t i = 0; i < s->layout.brokers_n; i++)
-        if (id_list_has(excluded, n, s->brokers[i].id)) s->layout.brokers[i].is_open = false;
+        if (id_list_has(scope.excluded, scope.excluded_n, s->brokers[i].id))
+            s->layout.brokers[i].is_open = false;
     return 0;
 }
 
 /* ---- traffic ---- */
 
-/* Each partition's offset at that time. NULL after a line: a partition that passed for idle would be
- * misplaced. */
+/* The offset at that time of each partition that has a leader. NULL after a line: a partition that passed for
+ * idle would be misplaced. */
 static struct offset_at *ask_offsets(struct admin *a, struct balance_lock *lock, const struct snapshot *s,
                                      int64_t timestamp) {
-    int32_t n = s->layout.partitions_n;
-    struct offset_at *v = arena_calloc(&a->arena, (size_t)n + 1, sizeof *v);
+    int32_t n = 0;
+    struct offset_at *v = arena_calloc(&a->arena, (size_t)s->layout.partitions_n + 1, sizeof *v);
     if (!v) {
         admin_fail(a, "too many partitions");
         return NULL;
     }
 
-    for (int32_t i = 0; i < n; i++) {
-        const struct snapshot_partition *p = &s->partitions[i];
-        v[i] = (struct offset_at){p->at.topic, p->at.partition, p->leader, timestamp, -1, 0};
-    }
+    for (const struct snapshot_partition *p = s->partitions; p < s->partitions + s->layout.partitions_n; p++)
+        if (p->leader >= 0)
+            v[n++] = (struct offset_at){p->at.topic, p->at.partition, p->leader, timestamp, -1, 0};
     for (int32_t i = 0; i < n; i += OFFSETS_AT_ONCE) {
         if (offsets_ask(a, v + i, n - i < OFFSETS_AT_ONCE ? n - i : OFFSETS_AT_ONCE, false)) return NULL;
         if (balance_lock_renew(a, lock)) return NULL;
@@ -258,8 +382,11 @@ int snapshot_measure_traffic(struct admin *a, struct balance_lock *lock, int64_t
     const struct offset_at *end = recent ? ask_offsets(a, lock, s, OFFSET_LATEST) : NULL;
     if (!end) return ADMIN_FAILED;
 
-    for (int32_t i = 0; i < s->layout.partitions_n; i++) {
-        struct layout_partition *p = &s->layout.partitions[i];
+    for (int32_t index = 0, led = 0; index < s->layout.partitions_n; index++) {
+        if (s->partitions[index].leader < 0) continue;
+
+        struct layout_partition *p = &s->layout.partitions[index];
+        int32_t i = led++;
         int64_t stored = end[i].offset - start[i].offset, written = end[i].offset - recent[i].offset;
         if (recent[i].offset < 0 || stored <= 0 || written <= 0) continue;
 

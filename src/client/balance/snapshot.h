@@ -27,14 +27,23 @@ struct snapshot_partition {
 
 struct snapshot {
     struct layout layout;                  /* with an obstacle, a replica's broker or disk may be -1 */
-    struct snapshot_broker *brokers;       /* the active ones, by id */
+    struct snapshot_broker *brokers;       /* the active ones and the dead one, by id */
     struct kstr *paths, *topics;           /* the names of the disks and the topics */
     struct snapshot_partition *partitions; /* in move_order */
     const char *obstacle;                  /* why nothing should begin to move now; NULL: all is well */
+    int32_t down_id;                       /* a broker with replicas that is down; -1: there is none */
+    bool are_several_down;
+    uint64_t preferences; /* a hash of the topics' preferred racks */
 };
 
-/* Renews the lock as it goes. The n excluded brokers are not open. 0 or ADMIN_FAILED. */
-int snapshot_take(struct admin *a, struct balance_lock *lock, const int32_t *excluded, int32_t n,
+struct snapshot_scope {
+    const int32_t *excluded; /* these brokers are not open */
+    int32_t excluded_n;
+    int32_t dead_id; /* if this broker is still down, it is dead, and no obstacle; -1: none */
+};
+
+/* Renews the lock as it goes. 0 or ADMIN_FAILED. */
+int snapshot_take(struct admin *a, struct balance_lock *lock, struct snapshot_scope scope,
                   struct snapshot *s);
 /* Sets each partition's traffic: the average over the last window_ms, by the timestamps of its records. 0 or
  * ADMIN_FAILED. */

@@ -223,9 +223,10 @@ int step_finish(struct admin *a, const struct step *step, const struct snapshot 
         *moved += 1;
         *bytes += m->copies * m->bytes;
 
-        int32_t preferred = s->layout.partitions[index].replicas[0].broker;
+        int32_t place = layout_find_leader(&s->layout.partitions[index]);
+        int32_t preferred = s->layout.partitions[index].replicas[place].broker;
         bool may_lead = preferred >= 0 && s->layout.brokers[preferred].is_open;
-        if (may_lead && s->partitions[index].leader != m->to.replicas[0]) elections[n++] = m->to;
+        if (may_lead && s->partitions[index].leader != m->to.replicas[place]) elections[n++] = m->to;
     }
 
     int64_t elected;

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/random.h"
-#include "client/balance/planner.h"
+#include "client/balance/repair.h"
 
 enum { BROKERS = 10, DISKS = 3 * BROKERS, PARTITIONS = 240, FACTOR = 4, TOPICS = 4, SEEDS = 200 };
 #define MIB (INT64_C(1) << 20)
@@ -20,6 +20,7 @@ static struct cluster {
     struct layout_replica replicas[PARTITIONS][FACTOR];
 } now, before;
 static struct layout_partition partitions[PARTITIONS];
+static int32_t ranks[BROKERS];
 static struct layout l;
 static struct random dice;
 
@@ -84,6 +85,10 @@ static void make_random_cluster(uint64_t seed) {
     for (int32_t n = roll(3); n > 0; n--) add_broker(roll(racks), 1 + roll(3), (1 + roll(200)) * GIB);
     for (int32_t i = 0; i < l.brokers_n; i++) l.brokers[i].is_open = roll(8) > 0;
     for (int32_t i = 0; i < l.disks_n; i++) l.disks[i].is_open = roll(8) > 0;
+
+    /* In every second cluster, half of the topics prefer the first two racks. */
+    for (int32_t i = 0; i < l.brokers_n; i++) ranks[i] = l.brokers[i].rack < 2 ? l.brokers[i].rack : 2;
+    for (int32_t i = 0; seed % 2 && i < l.partitions_n; i += 2) partitions[i].ranks = ranks;
 }
 
 struct racks {
@@ -114,6 +119,7 @@ static void check_partition(int32_t index) {
         struct layout_replica r = p->replicas[i];
         const struct layout_broker *b = &l.brokers[r.broker];
         assert_int_equal(layout_find_replica(p, r.broker), i);
+        if (p->ranks) assert_int_equal(ranks[r.broker], ranks[old.replicas[i].broker]);
         assert_true(r.disk >= b->first_disk && r.disk < b->first_disk + b->disks_n);
 
         int32_t was = layout_find_replica(&old, r.broker);
@@ -227,6 +233,51 @@ static void a_second_disk_gets_half(void **state) {
     assert_int_equal(l.disks[1].bytes, 5 * GIB);
 }
 
+static void leaders_get_even_within_the_preferred_rack(void **state) {
+    for (int32_t i = 0; i < 3; i++) add_broker(i > 0, 1, 1000 * GIB);
+    memcpy(ranks, (int32_t[]){1, 0, 0}, 3 * sizeof *ranks);
+    for (int32_t i = 0; i < 30; i++) {
+        add_partition(0, 3, GIB, 0);
+        partitions[i].ranks = ranks;
+    }
+
+    balance();
+    assert_int_equal(bytes_copied(), 0);
+    for (int32_t i = 0; i < 3; i++) assert_int_equal(l.brokers[i].load[LOAD_LEADERS], i ? 15 : 0);
+}
+
+static void repairs_only_improve(void **state) {
+    int spread = 0, replaced = 0;
+    for (uint64_t seed = 0; seed < SEEDS; seed++) {
+        make_random_cluster(seed);
+        l.brokers[0].is_dead = seed % 3 == 0;
+        l.brokers[0].is_open &= !l.brokers[0].is_dead;
+        before = now;
+
+        struct repairs done = repair_layout(&l, limits.max_disk);
+        spread += done.spread;
+        replaced += done.replaced;
+        if (l.brokers[0].is_dead) assert_int_equal(l.brokers[0].load[LOAD_REPLICAS], done.left);
+        if (done.replaced > 0) continue;
+
+        for (int32_t i = 0; i < l.partitions_n; i++) {
+            partitions[i].ranks = NULL; /* a repair may cross them */
+            check_partition(i);
+        }
+        assert_int_equal(repair_layout(&l, limits.max_disk).spread, 0);
+    }
+    assert_true(spread > 0 && replaced > 0);
+}
+
+static void a_dead_broker_is_replaced_within_its_rack(void **state) {
+    for (int32_t i = 0; i < 7; i++) add_broker(i % 3, 1, 1000 * GIB);
+    for (int32_t i = 0; i < 10; i++) add_partition(0, 3, GIB, 0);
+    l.brokers[0] = (struct layout_broker){.disks_n = 1, .is_dead = true};
+
+    assert_int_equal(repair_layout(&l, limits.max_disk).replaced, 10);
+    assert_true(l.brokers[3].load[LOAD_REPLICAS] == 5 && l.brokers[6].load[LOAD_REPLICAS] == 5);
+}
+
 static void one_huge_partition_stays_and_is_reported(void **state) {
     for (int32_t i = 0; i < 3; i++) add_broker(i, 1, 1000 * GIB);
     add_partition(0, 1, 100 * GIB, MIB);
@@ -245,6 +296,9 @@ int main(void) {
         cmocka_unit_test_setup(few_partitions_get_even_wherever_they_begin, clear),
         cmocka_unit_test_setup(a_larger_disk_gets_more_bytes, clear),
         cmocka_unit_test_setup(a_second_disk_gets_half, clear),
+        cmocka_unit_test_setup(leaders_get_even_within_the_preferred_rack, clear),
+        cmocka_unit_test_setup(repairs_only_improve, clear),
+        cmocka_unit_test_setup(a_dead_broker_is_replaced_within_its_rack, clear),
         cmocka_unit_test_setup(one_huge_partition_stays_and_is_reported, clear),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
