@@ -13,6 +13,7 @@
 #include "kafka/wire/kerr.h"
 #include "cli/names.h"
 #include "cli/setting_names.h"
+#include "client/fetch/near_replica.h"
 
 enum { RESPONSE_MAX = 256 << 20, SENTENCE_MAX = 8 << 10 };
 
@@ -126,6 +127,7 @@ int admin_begin(struct cli *c, struct admin *a) {
     int status = c->failed ? c->failed : secure(c, a);
     if (status) return status;
 
+    near_set_rack(client_config_get(c->client_config, CLIENT_RACK_KEY));
     const char *client_id = client_config_get(c->client_config, "client.id");
     struct client_options o = {.bootstrap = admin_bootstrap(c),
                                .client_id = client_id ? client_id : "ottla-cli",

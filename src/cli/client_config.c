@@ -12,6 +12,7 @@
 #include "cli/command.h"
 #include "cli/input.h"
 #include "cli/login.h"
+#include "client/fetch/near_replica.h"
 #include "kafka/config/own.h"
 #include "kafka/config/properties.h"
 
@@ -137,6 +138,7 @@ static int check_key(const struct cli *c, const char *name) {
     bool is_of_store = !strncmp(name, "ssl.", 4) && strstr(name, "store.");
     bool is_of_librdkafka = c->command->flags & CLI_LIBRDKAFKA && !is_of_store;
     if (is_of_web || is_of_librdkafka) return 0; /* both check their own keys */
+    if (!strcmp(name, CLIENT_RACK_KEY)) return 0;
 
     struct suggestion nearest = client_config_look_up(name);
     for (size_t i = 0; i < sizeof web_keys / sizeof *web_keys; i++)

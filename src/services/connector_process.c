@@ -1,6 +1,7 @@
 #include "services/connector_process.h"
 
 #include "base/err.h"
+#include "client/fetch/near_replica.h"
 #include "services/connect/runtime/runner.h"
 #include "services/host/host.h"
 #include "services/registry/service.h"
@@ -21,6 +22,7 @@ static int run_tasks(struct connect_runner_setup *setup, const struct config_out
         strbuf_adds(error, "cannot start a thread for a connector");
         return OE_LIMIT;
     }
+    near_set_rack(get_setting(&setup->settings, CLIENT_RACK_KEY));
     host.workers = workers_create(WORKERS);
 
     struct web_cluster cluster = {setup->bootstrap, get_setting, &setup->settings, outside};

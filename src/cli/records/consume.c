@@ -441,6 +441,8 @@ static int start(struct consumer *k) {
     status = kafka_set(conf, "group.id", k->group ? k->group : "");
     if (!status) status = kafka_set(conf, "enable.auto.commit", "false"); /* it would omit the metadata */
     if (!status) status = kafka_set(conf, "enable.auto.offset.store", "false");
+    /* A follower that lags would end the output early. */
+    if (!status && k->until_end) status = kafka_set(conf, "client.rack", "");
     if (!status) status = kafka_set(conf, "enable.partition.eof", k->until_end ? "true" : "false");
     if (!status) status = kafka_option(k->c, conf, "isolation", "isolation.level", "read_uncommitted");
     bool resets = cli_has(k->c, "from") || !client_config_get(k->c->client_config, "auto.offset.reset");

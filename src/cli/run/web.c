@@ -21,6 +21,7 @@
 #include "cli/outside.h"
 #include "cli/run/web_clusters.h"
 #include "cli/run/web_supervisor.h"
+#include "client/fetch/near_replica.h"
 #include "kafka/config/jmx_exporter.h"
 #include "kafka/config/own.h"
 #include "kafka/config/rest.h"
@@ -281,6 +282,7 @@ static int run(struct cli *c) {
     if (status) return status;
 
     set_keys_of_options(c, f);
+    near_set_rack(client_config_get(f, CLIENT_RACK_KEY));
     if (!cli_has(c, "kept")) jmx_exporter_choose(cli_outside(), NULL); /* for its warnings */
 
     struct other_clusters others = {0};

@@ -25,6 +25,7 @@
 #include "base/secret.h"
 #include "base/strbuf.h"
 #include "cli/run/web_keys.h"
+#include "client/fetch/near_replica.h"
 #include "kafka/config/alerts.h"
 #include "kafka/config/config.h"
 #include "kafka/config/own.h"
@@ -188,6 +189,7 @@ static char *settings_of(const struct config *c, const struct listener *l, bool 
     }
     if (l->protocol == PROTOCOL_SASL_PLAINTEXT || l->protocol == PROTOCOL_SASL_SSL)
         add_setting(&b, "sasl.mechanism", password_mechanism(c, l));
+    add_setting(&b, CLIENT_RACK_KEY, config_client_rack(c));
     if (gives_keys) add_setting(&b, WEB_KEYS_GIVEN, "true");
     lend_node_login(&b, ALERTS_CLIENT, c);
     lend_node_login(&b, CONFIG_SCHEMAS_CLIENT, c);

@@ -32,7 +32,7 @@ int backup_fail_at_leader(const struct leaders *leaders, int16_t code, const cha
                             why && *why ? why : admin_code_text(code), kerr_name(code));
 }
 
-int16_t backup_fetch(struct backup_worker *worker, const struct leader *leader,
+int16_t backup_fetch(struct backup_worker *worker, const struct leader *leader, struct near_replica *near,
                      struct fetch_request_fetch_partition *asked, struct arena *arena,
                      const struct fetch_response_partition_data **answer) {
     struct fetch_request request;
@@ -47,14 +47,15 @@ int16_t backup_fetch(struct backup_worker *worker, const struct leader *leader,
     request.min_bytes = asked->partition_max_bytes > 0;
     request.max_wait_ms = request.min_bytes ? FETCH_WAIT_MS : 0;
 
-    int16_t code =
-        leader_call(&worker->admin, leader,
-                    (struct client_call){.key = API_FETCH,
-                                         .at_most = uuid_is_zero(&leader->topic_id) ? FETCH_BY_NAME : 0,
-                                         .request = &request,
-                                         .response = &response,
-                                         .arena = arena});
-    if (code) return code;
+    struct client_call call = {.key = API_FETCH,
+                               .at_most = uuid_is_zero(&leader->topic_id) ? FETCH_BY_NAME : 0,
+                               .target = CLIENT_NODE,
+                               .node = leader->node,
+                               .request = &request,
+                               .response = &response,
+                               .arena = arena};
+    if (leader->node < 0) return KERR_LEADER_NOT_AVAILABLE;
+    if (near_fetch(&worker->admin, near, call)) return KERR_NETWORK_EXCEPTION;
     if (response.error_code) return response.error_code;
 
     /* An answer that a quota has emptied is no failure, however often it comes. */

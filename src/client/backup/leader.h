@@ -5,6 +5,7 @@
 #include "api/fetch.h"
 #include "client/backup/backup.h"
 #include "client/fetch/leaders.h"
+#include "client/fetch/near_replica.h"
 
 /* For one request about these n partitions, whose topics' names end with a NUL. Its retries end with the
  * client's timeout, or when the backup has failed. */
@@ -15,7 +16,7 @@ int backup_fail_at_leader(const struct leaders *leaders, int16_t code, const cha
 
 /* One attempt to read whole batches, also uncommitted ones. Set the offset, the size and the epochs in
  * *asked. The answer is in the arena. 0 or Kafka's error code. */
-int16_t backup_fetch(struct backup_worker *worker, const struct leader *leader,
+int16_t backup_fetch(struct backup_worker *worker, const struct leader *leader, struct near_replica *near,
                      struct fetch_request_fetch_partition *asked, struct arena *arena,
                      const struct fetch_response_partition_data **answer);
 

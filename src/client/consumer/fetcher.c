@@ -15,9 +15,10 @@ enum {
     BY_NAME = 12, /* the last version of Fetch with the names of topics */
     PARTITION_BYTES = 1 << 20,
     RETRY_MS = 200,
+    NEAR_IDLE_MS = 10000, /* a follower that is cut off from its leader looks like an idle partition */
 };
 
-/* The connection to a leader. */
+/* The connection to a leader, or to a follower in this rack. */
 struct source {
     struct uplink link;
     struct source *next;
@@ -70,6 +71,14 @@ static bool knows_address(const struct fetcher *f, int32_t node) {
     return s && s->address.port;
 }
 
+static bool reads_follower(const struct position *at) {
+    return at->near.until_ms && at->leader >= 0 && at->read.is_checked && at->near.node != at->leader;
+}
+
+static int32_t source_of(const struct position *at) {
+    return reads_follower(at) ? at->near.node : at->leader;
+}
+
 static void set_address(struct fetcher *f, const struct metadata_response_metadata_response_broker *broker) {
     if (broker->host.len <= 0 || broker->host.len >= CLIENT_HOST_MAX) return;
 
@@ -95,6 +104,9 @@ static int16_t look_up_leaders(struct fetcher_poll *poll) {
         for (int32_t k = 0; k < r.brokers_n && !knows_address(poll->fetcher, leader); k++)
             if (r.brokers[k].node_id == leader) set_address(poll->fetcher, &r.brokers[k]);
     }
+    for (int32_t k = 0; k < r.brokers_n && near_rack().len > 0; k++)
+        if (kstr_equal(r.brokers[k].rack, near_rack()) && !knows_address(poll->fetcher, r.brokers[k].node_id))
+            set_address(poll->fetcher, &r.brokers[k]);
     return 0;
 }
 
@@ -119,13 +131,24 @@ bool fetcher_look_up(struct fetcher_poll *poll, bool may_ask) {
     return false;
 }
 
+/* That broker has a partition now that it has not been asked for. */
+static void note_moved(struct fetcher_poll *poll, const struct position *at) {
+    struct source *s = find_source(poll->fetcher, source_of(at));
+    if (s) s->is_dry = false;
+}
+
 static void forget_leader(struct fetcher_poll *poll, struct source *s) {
     struct positions *all = poll->positions;
     uplink_close(&s->link);
     s->is_awaited = false;
     s->address.port = 0;
     for (struct position *at = all->v; at && at < all->v + all->n; at++) {
+        if (at->near.until_ms && at->near.node == s->node) {
+            near_drop(&at->near);
+            note_moved(poll, at);
+        }
         if (at->leader != s->node) continue;
+
         at->leader = -1;
         at->read.is_checked = false; /* it may come back with a restored disk */
     }
@@ -273,6 +296,55 @@ static bool read_partition(struct fetcher_poll *poll, struct position *at,
     return next < (poll->read_committed ? data->last_stable_offset : data->high_watermark);
 }
 
+/* The leader has named a follower instead of sending records. */
+static void follow_redirect(struct fetcher_poll *poll, struct position *at,
+                            const struct fetch_response_partition_data *data) {
+    int64_t end = poll->read_committed ? data->last_stable_offset : data->high_watermark;
+    bool has_withheld = at->near_stalled_at == at->taken + 1 && end > at->taken;
+
+    near_adopt(&at->near, data->preferred_read_replica);
+    at->near_moved_ms = clock_mono_ms();
+    if (has_withheld || !reads_follower(at)) {
+        near_drop(&at->near);
+    } else if (!knows_address(poll->fetcher, at->near.node)) {
+        near_drop(&at->near);
+        at->leader = -1; /* so that the addresses are known next time */
+    }
+    note_moved(poll, at);
+}
+
+/* Returns whether the partition has more. */
+static bool read_from_follower(struct fetcher_poll *poll, struct position *at,
+                               const struct fetch_response_partition_data *data) {
+    int64_t taken = at->taken, now_ms = clock_mono_ms();
+    bool has_more = near_is_plain(data) && read_partition(poll, at, data);
+    if (at->taken != taken) at->near_moved_ms = now_ms;
+
+    if (!near_is_plain(data)) {
+        near_drop(&at->near);
+    } else if (now_ms - at->near_moved_ms > NEAR_IDLE_MS) {
+        at->near_stalled_at = at->taken + 1;
+        at->near.until_ms = 0;
+    } else if (now_ms > at->near.until_ms) {
+        at->near.until_ms = 0;
+    }
+    if (!reads_follower(at)) note_moved(poll, at);
+    return has_more;
+}
+
+/* Returns whether its source has more. */
+static bool take_partition(struct fetcher_poll *poll, struct position *at,
+                           const struct fetch_response_partition_data *data) {
+    if (reads_follower(at)) return read_from_follower(poll, at, data);
+    if (data->error_code || data->preferred_read_replica < 0) {
+        at->near.until_ms = 0; /* a follower of the past must not take over when the position is checked */
+        return read_partition(poll, at, data);
+    }
+
+    follow_redirect(poll, at, data);
+    return true;
+}
+
 static void read_answer(struct fetcher_poll *poll, struct source *s) {
     struct positions *all = poll->positions;
     struct fetch_response r;
@@ -289,7 +361,7 @@ static void read_answer(struct fetcher_poll *poll, struct source *s) {
         for (int32_t i = 0; i < r.responses[t].partitions_n && !poll->is_full; i++) {
             const struct fetch_response_partition_data *data = &r.responses[t].partitions[i];
             struct position *at = positions_find(all->v, all->n, r.responses[t].topic, data->partition_index);
-            if (at && at->leader == s->node && at->taken >= 0) has_more |= read_partition(poll, at, data);
+            if (at && source_of(at) == s->node && at->taken >= 0) has_more |= take_partition(poll, at, data);
         }
     }
     s->is_awaited = false;
@@ -313,8 +385,8 @@ void fetcher_receive(struct fetcher_poll *poll) {
 /* ---- sending ---- */
 
 /* It begins with another partition in each poll, so that a busy one does not starve the others. false: the
- * leader has none to read. */
-static bool add_partitions(struct fetcher_poll *poll, int32_t leader, struct fetch_request *request) {
+ * broker has none to read. */
+static bool add_partitions(struct fetcher_poll *poll, int32_t broker, struct fetch_request *request) {
     const struct positions *all = poll->positions;
     struct arena *arena = &poll->admin->arena;
     struct fetch_request_fetch_partition *partition =
@@ -322,10 +394,14 @@ static bool add_partitions(struct fetcher_poll *poll, int32_t leader, struct fet
     request->topics = arena_calloc(arena, (size_t)all->n + 1, sizeof *request->topics);
     if (!partition || !request->topics) return false;
 
+    /* A rack counts for the whole request. Replicas compact by themselves, so a reader of deletes stays with
+     * one. */
+    bool may_redirect = !poll->missed_tombstones;
     struct fetch_request_fetch_topic *topic = NULL;
     for (int32_t i = 0; i < all->n; i++) {
         const struct position *at = &all->v[(poll->fetcher->turn + (uint32_t)i) % (uint32_t)all->n];
-        if (at->leader != leader || at->taken < 0) continue;
+        if (source_of(at) != broker || at->taken < 0) continue;
+        may_redirect &= at->read.is_checked && near_is_wanted(&at->near);
 
         if (!topic || topic->topic.s != at->topic.s) {
             topic = &request->topics[request->topics_n++];
@@ -340,6 +416,8 @@ static bool add_partitions(struct fetcher_poll *poll, int32_t leader, struct fet
         partition++;
         topic->partitions_n++;
     }
+
+    if (may_redirect) request->rack_id = near_rack();
     return topic != NULL;
 }
 

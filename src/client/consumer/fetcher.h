@@ -7,6 +7,9 @@
  * leaders had, and can end as soon as there is something. A fetch that is still out at the end serves the
  * next poll. Nothing is read ahead: what a poll has no room for is fetched again.
  *
+ * Once the leader has checked a position, a follower in this process's rack may take its place
+ * (client/fetch/near_replica.h).
+ *
  * Records move a position's `taken`; see positions_settle. One poll at a time, on any thread; the functions
  * block briefly. */
 #ifndef OTTLA_CLIENT_CONSUMER_FETCHER_H

@@ -5,6 +5,7 @@
 
 #include "base/uuid.h"
 #include "client/admin/offsets.h"
+#include "client/fetch/near_replica.h"
 #include "client/fetch/tombstones.h"
 #include "kafka/record/reader_position.h"
 
@@ -27,6 +28,9 @@ struct position {
      * to be committed; all zeros if nothing is known of that. */
     struct reader_position read;
     struct tombstone_watch watch; /* only for a poll with missed_tombstones */
+    struct near_replica near;     /* it counts only while `read` is checked, and the leader known */
+    int64_t near_moved_ms;        /* monotonic: when that follower was named, or last sent records */
+    int64_t near_stalled_at;      /* 1 + the offset at which it was given up for sending none; or 0 */
     /* If a cut of the log is why `offset` is OFFSET_NONE: its verdict, and the offset before it. */
     struct position_check cut;
     int64_t cut_read_to;

@@ -171,13 +171,16 @@ static int16_t fetch_once(struct admin *a, struct admin_fetch *f, int wait_ms) {
     request.isolation_level = !f->reads_uncommitted;
     f->next = f->from;
     arena_init(&memory, MEMORY_MAX);
-    int err = client_do(a->client, &(struct client_call){.key = API_FETCH,
-                                                         .at_most = is_pinned ? 0 : BY_NAME,
-                                                         .target = CLIENT_NODE,
-                                                         .node = f->leader,
-                                                         .request = &request,
-                                                         .response = &r,
-                                                         .arena = &memory});
+
+    bool needs_leader = f->watch || f->from >= f->to || (f->position && !f->position->is_checked);
+    int err = near_fetch(a, needs_leader ? NULL : f->near,
+                         (struct client_call){.key = API_FETCH,
+                                              .at_most = is_pinned ? 0 : BY_NAME,
+                                              .target = CLIENT_NODE,
+                                              .node = f->leader,
+                                              .request = &request,
+                                              .response = &r,
+                                              .arena = &memory});
     const struct fetch_response_partition_data *p =
         !err && r.responses_n == 1 && r.responses[0].partitions_n == 1 ? &r.responses[0].partitions[0] : NULL;
     int16_t code = err            ? KERR_NETWORK_EXCEPTION

@@ -3,6 +3,7 @@
 #define OTTLA_CLIENT_FETCH_FETCH_H
 
 #include "client/admin/admin.h"
+#include "client/fetch/near_replica.h"
 #include "client/fetch/tombstones.h"
 #include "kafka/record/reader_position.h"
 #include "kafka/record/record.h"
@@ -29,6 +30,8 @@ struct admin_fetch {
      * (divergence.h), and it moves on with `next`, or to `to` if that is lower. */
     struct reader_position *position;
     struct tombstone_watch *watch; /* may be NULL */
+    struct near_replica
+        *near; /* NULL: only the leader is read. So it is with a watch, or an unchecked position */
     /* the result */
     bool doubts_gap; /* reading has stopped before a gap that tombstone_watch_judge must allow */
     /* With a position. Unless its verdict is POSITION_SAME, nothing was read, and the result is

@@ -1,1 +1,1 @@
-sources += files('batches.c', 'divergence.c', 'fetch.c', 'leaders.c', 'log_view.c', 'replay.c', 'tombstones.c')
+sources += files('batches.c', 'divergence.c', 'fetch.c', 'leaders.c', 'log_view.c', 'near_replica.c', 'replay.c', 'tombstones.c')

@@ -58,6 +58,22 @@ static struct reader_position saved_position(const struct copy *copy, bool of_ba
     return position;
 }
 
+/* Only to continue a log that the leader has begun to send. Each replica compacts by itself, and what is
+ * found out about deleted keys holds for one of them. */
+static bool may_read_follower(const struct copy *copy, int64_t offset) {
+    bool is_anchored = copy->fetched_epoch >= 0 || copy->continues_base;
+    return offset == copy->next && is_anchored && !copy->is_compacted && near_is_wanted(&copy->near);
+}
+
+static bool proves_position(const struct fetch_response_partition_data *answer,
+                            const struct reader_position *saved) {
+    struct log_history history;
+    if (!log_history_parse(&history, answer->history)) return false;
+
+    struct position_check check = reader_position_compare(saved, &history);
+    return check.verdict == POSITION_SAME && check.is_proven;
+}
+
 int copy_fetch(struct backup_worker *worker, struct copy *copy, int64_t offset, int32_t size, bool of_base,
                struct fetched *fetched) {
     struct reader_position saved = saved_position(copy, of_base);
@@ -79,11 +95,18 @@ int copy_fetch(struct backup_worker *worker, struct copy *copy, int64_t offset, 
         asked.partition_max_bytes = size;
         asked.wants_history = HISTORY_IF_NEW;
         bool may_be_new = leaders.attempts || copy->is_resumed;
-        if (may_be_new && !has_tag && offset == copy->next) asked.last_fetched_epoch = copy->fetched_epoch;
+        bool may_be_near = !of_base && !leaders.attempts && may_read_follower(copy, offset);
+        if ((may_be_new || may_be_near) && !has_tag && offset == copy->next)
+            asked.last_fetched_epoch = copy->fetched_epoch;
 
         const struct fetch_response_partition_data *answer = NULL;
         arena_reset(&fetched->arena);
-        int16_t code = backup_fetch(worker, &copy->leader, &asked, &fetched->arena, &answer);
+        int16_t code = backup_fetch(worker, &copy->leader, may_be_near ? &copy->near : NULL, &asked,
+                                    &fetched->arena, &answer);
+        if (!code && may_be_near && copy->near.until_ms && has_tag && !proves_position(answer, &saved)) {
+            near_drop(&copy->near);
+            continue;
+        }
         if (code == KERR_OFFSET_OUT_OF_RANGE || (!code && answer->diverging_epoch.epoch >= 0)) return 0;
         if (code == KERR_THROTTLING_QUOTA_EXCEEDED && !worker->backup->failed) continue;
 

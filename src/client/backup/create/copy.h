@@ -42,6 +42,7 @@ struct copy {
     int64_t next;          /* the offset to fetch */
     int32_t fetched_epoch; /* leader epoch of the batch before `next`, if this run has fetched it; or -1 */
     int64_t needed_end;    /* the log must reach it */
+    struct near_replica near;
     bool has_begun;
     bool is_resumed;    /* after another survey, so the leader may be another one */
     bool is_from_start; /* this run saves it from its start */

@@ -299,7 +299,7 @@ static void fetch_into_scan(struct backup_worker *worker, struct survey *survey,
         asked.partition_max_bytes = FETCH_SIZE;
         arena_reset(&worker->admin.arena);
 
-        int16_t code = backup_fetch(worker, leaders.at, &asked, &worker->admin.arena, &answer);
+        int16_t code = backup_fetch(worker, leaders.at, NULL, &asked, &worker->admin.arena, &answer);
         if (!code) code = take_batches(survey, scan, answer->records, &next);
         if (!code) leaders.attempts = 0;
         if (!code || code == KERR_THROTTLING_QUOTA_EXCEEDED) continue;

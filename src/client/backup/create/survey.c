@@ -204,7 +204,7 @@ static bool scan_for_connectors(struct backup *backup, struct leader *leader, bo
         asked.partition_max_bytes = config_scan_fetch_bytes(&scan);
 
         arena_reset(&worker->admin.arena);
-        code = backup_fetch(worker, leader, &asked, &worker->admin.arena, &answer);
+        code = backup_fetch(worker, leader, NULL, &asked, &worker->admin.arena, &answer);
         if (!code && !config_scan_take(&scan, answer)) {
             if (!damage_is_withheld(&worker->admin, leader->node)) break; /* the rest is compacted away */
             code = KERR_OFFSET_NOT_AVAILABLE;

@@ -327,7 +327,7 @@ static int16_t ask_if_ready(struct backup_worker *worker, const struct plan_log 
     fetch_request_fetch_partition_init(&asked);
     asked.fetch_offset = log->end;
     asked.current_leader_epoch = log->leader.epoch;
-    int16_t code = backup_fetch(worker, &log->leader, &asked, &worker->admin.arena, &answer);
+    int16_t code = backup_fetch(worker, &log->leader, NULL, &asked, &worker->admin.arena, &answer);
 
     /* The restored ACLs may exclude this user, and retention may have moved the start already. */
     if (code == KERR_TOPIC_AUTHORIZATION_FAILED || code == KERR_OFFSET_OUT_OF_RANGE) return 0;

@@ -253,6 +253,7 @@ static int read_ahead(struct sql_attempt *attempt, int32_t partition, int64_t sh
     struct sql_reader reader = {
         table->cluster,       table->topic,     partition,    table->cluster->is_cancelled,
         .wants = note_record, .context = &pass, .next = from, .to = to - from > share ? from + share : to};
+    reader.near = &place->near;
     if (attempt->stream->applies_deletes) watch_tombstones(&reader, place);
     int err = check_extent(&reader, place, error);
     while (!err && reader.next < reader.to && pass.bytes <= SQL_STEP_BYTES / attempt->owned)

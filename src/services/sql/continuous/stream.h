@@ -51,6 +51,7 @@ struct sql_place {
     int64_t seen;         /* the first offset that has not been counted; beyond `next` during a replay */
     int64_t checked;      /* the misfits before this offset have been counted */
     struct sql_read read; /* up to `seen` */
+    struct near_replica near;
     struct tombstone_watch watch;
     int64_t stored_ms; /* the watch's time in the last commit */
     struct sql_counts counts;

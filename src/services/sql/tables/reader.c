@@ -195,6 +195,7 @@ static int fetch_with(struct sql_reader *reader, struct pooled_client *pooled, s
         if (reader->position && reader->position->offset == reader->next)
             attempt.fetch.position = reader->position;
         attempt.fetch.watch = reader->watch;
+        attempt.fetch.near = reader->near;
         const struct admin_fetch *fetch = &attempt.fetch;
         int16_t code = KERR_LEADER_NOT_AVAILABLE;
         if (reader->leader.node >= 0) code = admin_fetch(&pooled->admin, &attempt.fetch);

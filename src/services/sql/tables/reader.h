@@ -6,6 +6,7 @@
 #ifndef OTTLA_SERVICES_SQL_TABLES_READER_H
 #define OTTLA_SERVICES_SQL_TABLES_READER_H
 
+#include "client/fetch/near_replica.h"
 #include "client/fetch/tombstones.h"
 #include "kafka/record/reader_position.h"
 #include "kafka/record/record.h"
@@ -33,6 +34,7 @@ struct sql_reader {
      * on. */
     struct reader_position *position;
     struct tombstone_watch *watch; /* NULL, unless the owner applies deletes */
+    struct near_replica *near;     /* NULL: it reads only from the leader */
 
     int64_t next, to; /* the offsets that are left to read; the owner sets them, also again */
 

@@ -35,6 +35,7 @@ struct part {
     struct sql_ranges ranges; /* those before next_range have been read */
     int next_range;
     struct sql_reader reader;
+    struct near_replica near;
     int taken; /* how many of the reader's records, or of the transaction's rows, have been taken */
     struct sql_decoder *decoder;
     bool has_begun, has_ended;
@@ -242,6 +243,7 @@ static int begin_part(struct part *part, struct sql_error *error) {
         return 0;
     }
 
+    if (!scan->latest) part->reader.near = &part->near; /* replicas remove tombstones at their own times */
     if (scan->order != ANY_ORDER || scan->selection.tests_records) part->reader.wants = wants_record;
     if (scan->order == LAST_OFFSETS || scan->order == LAST_TIMES)
         part->span = scan->request->top.rows + SPARE_OFFSETS;

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/vec.h"
 #include "client/bearer.h"
+#include "client/fetch/near_replica.h"
 #include "client/security.h"
 #include "kafka/security/jaas.h"
 #include "services/sql/libraries/confinement.h"
@@ -143,6 +144,7 @@ static int read_settings(struct sql_process *process, const struct sql_setup *se
     strbuf_init(&why, SENTENCE_MAX);
     int err =
         sql_settings_read(&process->settings, &setup->settings, machine_memory(), machine_cores(), &why);
+    near_set_rack(sql_setup_get(setup, CLIENT_RACK_KEY));
     if (!err) err = client_security_read(&process->security, sql_setup_get, setup, outside, &why);
     if (err) sql_fail(error, "F0000", "%s", strbuf_str(&why));
     strbuf_free(&why);

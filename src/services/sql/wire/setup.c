@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "client/bearer.h"
+#include "client/fetch/near_replica.h"
 #include "client/security.h"
 #include "kafka/config/rest.h"
 #include "kafka/config/sql.h"
@@ -20,7 +21,7 @@ static void add_pair(struct strbuf *out, const char *name, const char *value) {
 static bool is_for_backend(const char *name, const struct sql_login *login) {
     if (!strncmp(name, "sasl.", 5)) return !login->user;
     if (!strcmp(name, CONFIG_SQL "continuous.password")) return false;
-    if (!strcmp(name, CONFIG_REST_READ_ONLY)) return true;
+    if (!strcmp(name, CONFIG_REST_READ_ONLY) || !strcmp(name, CLIENT_RACK_KEY)) return true;
     return config_sql_name(name) || !strncmp(name, "ssl.", 4) || !strcmp(name, "security.protocol");
 }
 

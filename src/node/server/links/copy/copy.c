@@ -32,6 +32,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "client/fetch/near_replica.h"
 #include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
 #include "node/replica/mirror.h"
@@ -58,15 +59,17 @@ static void report_problem(struct copy *c, const char *problem) {
 /* The source has answered, and the mirror has taken what it sent. */
 static void report_progress(struct copy *c, int64_t bytes) {
     struct copy_report *r = &c->report;
-    lag_clock_note(&c->lag, c->end, c->source_end, wall_ms(c));
+    bool hears_leader = !copy_reads_follower(c);
+    int64_t seen_ms = hears_leader ? wall_ms(c) : c->near.confirmed_ms;
+    lag_clock_note(&c->lag, c->end, c->source_end, seen_ms);
 
     mutex_lock(report_lock(c));
     r->turn = c->turn;
     r->continues = true;
-    r->heard_ms = c->state == COPY_FETCHES ? &c->session->heard_ms : NULL;
+    r->heard_ms = c->state == COPY_FETCHES && hears_leader ? &c->session->heard_ms : NULL;
     r->end = c->end;
     r->source_end = c->source_end;
-    r->seen_ms = wall_ms(c);
+    r->seen_ms = seen_ms;
     r->complete_ms = c->lag.complete_ms;
     r->bytes += bytes;
     r->problem[0] = 0;
@@ -93,6 +96,7 @@ static void report_interruption(struct copy *c) {
 
 static void leave(struct copy *c, enum copy_state state) {
     report_interruption(c);
+    near_note_leaving(c);
     loop_timer_cancel(copy_loop(c), &c->timer);
     session_place(NULL, c, state);
 }
@@ -354,6 +358,11 @@ static bool may_follow_start(struct copy *c, int64_t source_start) {
 }
 
 static void halt(struct copy *c, const struct mirror_fed *fed) {
+    if (copy_reads_follower(c)) {
+        copy_begin(c);
+        return;
+    }
+
     switch (fed->halt) {
     case MIRROR_HALT_EPOCH:
         copy_retry(c, "waits for the controller to raise the mirror's leader epoch to %d", fed->wanted_epoch);
@@ -379,7 +388,10 @@ static void halt(struct copy *c, const struct mirror_fed *fed) {
 bool copy_append(struct copy *c, const struct fetch_response_partition_data *answer) {
     struct mirror_fed fed = {0};
     bool missed = false;
-    if (!may_follow_start(c, answer->log_start_offset)) return false;
+
+    /* Each replica deletes old records at its own time. */
+    int64_t source_start = copy_reads_follower(c) ? c->source_start : answer->log_start_offset;
+    if (!may_follow_start(c, source_start)) return false;
 
     struct fetch_response_partition_data credible = *answer;
     credible.records.len = credible_bytes(c, answer);
@@ -387,7 +399,7 @@ bool copy_append(struct copy *c, const struct fetch_response_partition_data *ans
     int err = lock_log(c);
     if (!err) {
         missed = tombstones_missed(c, &credible, wall_ms(c));
-        if (!missed) err = feed(c, answer->log_start_offset, &credible, &fed);
+        if (!missed) err = feed(c, source_start, &credible, &fed);
         log_unlock(c->replica->log);
     }
     if (!fed.halt && credible.records.len < answer->records.len) fed.halt = MIRROR_HALT_CORRUPT;
@@ -403,7 +415,7 @@ bool copy_append(struct copy *c, const struct fetch_response_partition_data *ans
 
     /* Answers of several connections may overtake each other. */
     if (answer->high_watermark > c->source_end) c->source_end = answer->high_watermark;
-    if (answer->log_start_offset > c->source_start) c->source_start = answer->log_start_offset;
+    if (source_start > c->source_start) c->source_start = source_start;
     if (fed.bytes) c->source_epoch = c->last_epoch;
 
     /* It would get the same records again and again. The change of its state makes it begin again. */
@@ -648,6 +660,12 @@ void copy_pass_tail(struct copy *c, const struct fetch_response_partition_data *
 }
 
 void copy_take(struct copy *c, const struct fetch_response_partition_data *answer) {
+    if (copy_reads_follower(c) &&
+        (!near_is_plain(answer) || answer->log_start_offset > c->end || c->compacted)) {
+        copy_begin(c);
+        return;
+    }
+
     /* Once the offset has moved, the error may be about an earlier one that is still in flight. */
     if (answer->error_code == KERR_OFFSET_OUT_OF_RANGE && c->offset == c->joined_at)
         c->refused_offset = c->offset;

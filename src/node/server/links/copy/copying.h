@@ -116,6 +116,16 @@ struct copy {
         int64_t empty_to; /* the high watermark of an answer that had no record from there on; 0: none */
     } tail;
 
+    /* A follower of the source in this node's rack (near.c). */
+    struct {
+        bool has_replica;       /* in sync, by the last metadata */
+        struct session *leader; /* NULL, unless `session` is a follower's */
+        int away_at;            /* its index there */
+        int64_t confirmed_ms;   /* wall clock: the leader had no more than source_end then */
+        int64_t end, moved_ms;  /* its end at the last inquiry; when that last moved, or was the source's */
+        int64_t rests_until_ms;
+    } near;
+
     struct lag_clock lag;
     struct copy_report report;
 };
@@ -142,13 +152,15 @@ struct session {
     struct upstream *upstream;
     int32_t broker;
     struct client_address address;
-    struct channel *channel; /* NULL: it has no members */
+    struct channel *channel; /* NULL: `members` and `away` are empty */
+    bool is_in_rack;         /* it shares this node's rack */
     bool greeted;            /* the broker is of the link's cluster */
     bool broken;             /* the timer will close it; answers do not count any more */
     char why[COPY_PROBLEM_MAX];
     struct timer timer;
 
     VEC(struct copy *) members, changed;
+    VEC(struct copy *) away;  /* it leads them, and they are members of a follower's session (near.c) */
     int asking_n, fetching_n; /* members that ask; that compare or fetch */
 
     int32_t id, epoch; /* for the next request; epoch 0: it names all partitions */
@@ -161,6 +173,7 @@ struct session {
     int64_t round_trip_ms;        /* the shortest so far */
     int64_t sent_ms, answered_ms, not_before_ms;
     int64_t probe_ms;          /* when tail.c looks next */
+    int64_t inquiry_ms;        /* when near.c does */
     int32_t response_bytes;    /* what the line carries in about a second */
     int64_t trickles_from_ms;  /* many records have come lately */
     int64_t trickles_until_ms; /* a few have */
@@ -175,6 +188,7 @@ struct upstream {
     struct client_security *security;
     uint64_t secrets;                /* a digest of those that it was read with */
     char unusable[COPY_PROBLEM_MAX]; /* why its properties cannot be used; "": they can */
+    const char *rack;                /* the node's; NULL: it reads only from leaders */
     struct pace pace;
 
     struct hashmap by_name, by_source_id; /* struct copied_topic */
@@ -248,6 +262,8 @@ void session_break(struct session *s, const char *why);
 void session_place(struct session *s, struct copy *c, enum copy_state state);
 /* The copy's offset has changed: the next request names it. */
 void session_changed(struct copy *c);
+/* It will soon look for requests to send. */
+void session_wake(struct session *s);
 
 /* ---- copy.c ---- */
 
@@ -282,6 +298,21 @@ void tail_probe(struct session *s);
 /* With the log's lock held: has the mirror no batch of the source from this offset on? If its log is damaged
  * there, it may have. OE_UNVERIFIED: ask again soon. */
 int tail_has_only_placeholders(const struct copy *c, int64_t offset, bool *only);
+
+/* Adds the partition to a fetch outside the session, which has room for another topic. It asks for one
+ * batch. */
+void copy_add_to_probe(const struct copy *c, int64_t offset, struct fetch_request *fetch,
+                       struct arena *arena);
+
+/* ---- near.c ---- */
+
+bool copy_reads_follower(const struct copy *c);
+/* Now and then, asks a leader for followers in this node's rack, and moves its members there. */
+void near_inquire(struct session *s);
+/* From the source's metadata. A copy whose follower is no longer fit begins again. */
+void near_take_isr(struct copy *c, const int32_t *isr, int32_t isr_n);
+/* Call before the copy leaves its session. */
+void near_note_leaving(struct copy *c);
 
 /* ---- tombstones.c ---- */
 

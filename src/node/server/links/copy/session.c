@@ -64,13 +64,13 @@ static void send_next(struct session *s);
 
 static struct loop *loop_of(const struct session *s) { return s->upstream->copier->loop; }
 
-static void wake(struct session *s) { loop_timer_set(loop_of(s), &s->timer, 0); }
+void session_wake(struct session *s) { loop_timer_set(loop_of(s), &s->timer, 0); }
 
 void session_break(struct session *s, const char *why) {
     if (!s->channel || s->broken) return;
     s->broken = true;
     snprintf(s->why, sizeof s->why, "%s", why);
-    wake(s);
+    session_wake(s);
 }
 
 /* ---- members ---- */
@@ -105,7 +105,7 @@ static void remove_member(struct copy *c, bool stays_fetched) {
     forget_change(s, c);
     s->members.at[s->members.n - 1]->member_at = c->member_at;
     vec_swap_remove(&s->members, c->member_at);
-    wake(s);
+    session_wake(s);
 }
 
 void session_place(struct session *s, struct copy *c, enum copy_state state) {
@@ -123,7 +123,7 @@ void session_place(struct session *s, struct copy *c, enum copy_state state) {
     s->fetching_n += is_fetched(state);
     if (is_fetched(state)) session_changed(c);
     if (is_fetched(state) && s->by_id && uuid_is_zero(&c->topic->source_id)) s->outdated = true;
-    wake(s);
+    session_wake(s);
 }
 
 /* The member that an answer is about, if it has not changed its state since the request. */
@@ -511,7 +511,12 @@ static void send_next(struct session *s) {
         send_questions(s);
         return;
     }
-    if (!s->fetching_n) return;
+
+    near_inquire(s); /* first, or it would wait for the fetch's answer */
+    if (!s->fetching_n) {
+        if (s->away.n && s->inquiry_ms != INT64_MAX) loop_timer_set(loop_of(s), &s->timer, s->inquiry_ms);
+        return;
+    }
 
     int64_t now = loop_now(loop_of(s));
     if (next_fetch_ms(s, now) <= now) {
@@ -553,6 +558,7 @@ static void close_session(struct session *s) {
     channel_destroy(s->channel);
     ASSERT(!s->fetches_n && !s->questions_n);
     while (s->members.n) copy_retry(s->members.at[s->members.n - 1], "%s", s->why);
+    while (s->away.n) copy_retry(s->away.at[s->away.n - 1], "%s", s->why);
 
     s->channel = NULL;
     s->broken = s->greeted = false;
@@ -562,7 +568,7 @@ static void close_session(struct session *s) {
 
 static void on_due(struct timer *timer) {
     struct session *s = container_of(timer, struct session, timer);
-    if (s->broken || !s->members.n)
+    if (s->broken || s->members.n + s->away.n == 0)
         close_session(s);
     else if (!s->channel)
         open_session(s);
@@ -579,9 +585,10 @@ struct session *session_create(struct upstream *u, int32_t broker) {
 }
 
 void session_destroy(struct session *s) {
-    ASSERT(!s->members.n);
+    ASSERT(!s->members.n && !s->away.n);
     close_session(s);
     vec_free(&s->members);
     vec_free(&s->changed);
+    vec_free(&s->away);
     free(s);
 }

@@ -121,18 +121,19 @@ static struct probe *new_probe(struct session *s) {
     return probe;
 }
 
-static void add_partition(struct probe *probe, const struct copy *c) {
-    struct fetch_request_fetch_partition *p = arena_calloc(&probe->arena, 1, sizeof *p);
+void copy_add_to_probe(const struct copy *c, int64_t offset, struct fetch_request *fetch,
+                       struct arena *arena) {
+    struct fetch_request_fetch_partition *p = arena_calloc(arena, 1, sizeof *p);
     ASSERT(p);
     fetch_request_fetch_partition_init(p);
     p->partition = c->index;
     p->current_leader_epoch = c->leader_epoch;
-    p->fetch_offset = c->tail.empty_to > c->offset ? c->tail.empty_to - 1 : c->offset;
+    p->fetch_offset = offset;
     p->partition_max_bytes = 1;
 
-    struct fetch_request_fetch_topic *topic = &probe->fetch.topics[probe->fetch.topics_n++];
+    struct fetch_request_fetch_topic *topic = &fetch->topics[fetch->topics_n++];
     fetch_request_fetch_topic_init(topic);
-    topic->topic = kstr_of(arena_strndup(&probe->arena, c->topic->name, strlen(c->topic->name)));
+    topic->topic = kstr_of(arena_strndup(arena, c->topic->name, strlen(c->topic->name)));
     topic->topic_id = c->topic->source_id;
     topic->partitions = p;
     topic->partitions_n = 1;
@@ -147,7 +148,9 @@ void tail_probe(struct session *s) {
     vec_each (c, &s->members) {
         if (!stands_still(*c)) continue;
         if (!probe) probe = new_probe(s);
-        add_partition(probe, *c);
+
+        int64_t offset = (*c)->tail.empty_to > (*c)->offset ? (*c)->tail.empty_to - 1 : (*c)->offset;
+        copy_add_to_probe(*c, offset, &probe->fetch, &probe->arena);
     }
 
     s->probe_ms = probe ? INT64_MAX : now + EVERY_MS;

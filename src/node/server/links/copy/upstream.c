@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/secret.h"
 #include "base/strbuf.h"
+#include "kafka/config/own.h"
 #include "kafka/wire/kerr.h"
 #include "node/server/links/copy/copying.h"
 #include "node/server/links/source.h"
@@ -170,6 +171,7 @@ static void take_broker(struct upstream *u, const struct metadata_response_metad
         vec_push(&u->sessions, s);
     }
 
+    s->is_in_rack = u->rack && kstr_is(broker->rack, u->rack);
     if (is_same_address(&s->address, &address)) return;
     s->address = address;
     session_break(s, "a broker of the source has a new address");
@@ -246,7 +248,10 @@ static void take_topic(struct copied_topic *t,
     for (int32_t i = 0; i < source->partitions_n; i++) {
         const struct metadata_response_metadata_response_partition *p = &source->partitions[i];
         struct copy *c = upstream_copy(u, source->name, NULL, p->partition_index);
-        if (c) copy_locate(c, p->leader_id, p->leader_epoch);
+        if (!c) continue;
+
+        copy_locate(c, p->leader_id, p->leader_epoch);
+        near_take_isr(c, p->isr_nodes, p->isr_nodes_n);
     }
 }
 
@@ -412,7 +417,9 @@ void upstream_refresh(struct upstream *u) {
 
 struct upstream *upstream_create(struct copier *copier) {
     struct upstream *u = xcalloc(1, sizeof *u);
+    const char *rack = config_client_rack(copier->node->config);
     u->copier = copier;
+    u->rack = rack && *rack ? rack : NULL;
     u->timer.on_due = on_due;
     u->controller_timer.on_due = controller_requests_due;
     u->pause_ms = FIRST_PAUSE_MS;
