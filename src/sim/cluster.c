@@ -35,6 +35,7 @@ void cluster_init(struct cluster *c, struct sim *s, const struct cluster_options
                           .flushes = o->flushes,
                           .linked = o->linked,
                           .is_restored = o->is_restored,
+                          .turns_slow = o->turns_slow,
                           .dynamic_voters = o->dynamic_voters};
     snprintf(c->name, sizeof c->name, "%s", o->name);
     client_history_init(&c->history, c->name, o->partitions);

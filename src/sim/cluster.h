@@ -84,6 +84,7 @@ struct cluster {
     bool dynamic_voters; /* controllers are added and removed */
     bool flushes;        /* appends wait for the disk, so any number of nodes may lose power */
     bool is_restored;    /* disks go back, so the promises of watch.h do not hold */
+    bool turns_slow;     /* as slowness.h describes */
     struct client_history history;
     struct watch watch;
     struct damage damage;
@@ -109,7 +110,7 @@ struct cluster_options {
     bool flushes, dynamic_voters;
     bool secured; /* everybody speaks TLS */
     bool tiered;
-    bool has_victim, is_restored;
+    bool has_victim, is_restored, turns_slow;
     struct linked *linked;
 };
 

@@ -278,6 +278,7 @@ static void build(struct run *r) {
         snprintf(name, sizeof name, "k%d", i + 1);
         struct cluster_options o = {
             .name = name, .partitions = 2, .tiered = r->options->tiering, .has_victim = r->options->files};
+        o.turns_slow = r->options->slow;
         choose_world(r, &o);
         if (r->options->links) choose_linked_world(r, c, &o);
         if (r->options->restores)

@@ -94,8 +94,9 @@ static void configure_cluster(struct member *m, struct random *r) {
     override(m, "num.replica.fetchers=%d", 1 + (int)random_below(r, 3));
     if (m->cluster->is_restored) override(m, "unclean.leader.election.interval.ms=2000");
     override(m, "replica.lag.time.max.ms=5000");
-    override(m, "broker.session.timeout.ms=4000");
-    override(m, "broker.heartbeat.interval.ms=500");
+    /* A heartbeat must be answered within its interval, also over slow links and a new connection. */
+    override(m, "broker.session.timeout.ms=%d", m->cluster->turns_slow ? 7000 : 4000);
+    override(m, "broker.heartbeat.interval.ms=%d", m->cluster->turns_slow ? 2000 : 500);
     /* A broker that finds no controller for a minute ends by itself, as in Kafka, but faults may last
      * longer. */
     override(m, "initial.broker.registration.timeout.ms=3600000");

@@ -467,6 +467,7 @@ static void heal(struct trouble *t) {
             struct member *m = &t->clusters[i].members[k];
             if (m->full_until) make_space(m);
             sim_host_slow_disk(m->host, 1, 0);
+            sim_host_set_slowness(m->host, (struct sim_slowness){0});
             sim_host_limit_descriptors(m->host, 0);
             m->few_descriptors = false;
             bool failed = member_disk_failed(m);
