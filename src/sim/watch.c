@@ -343,7 +343,9 @@ static void check_log(const struct node_view *l, int t, int32_t index, struct lo
     /* Nobody deletes records of the first topic, so a later start is a gap, too. */
     if (!t && has_gap(l, t, index, *compared, log_start_offset(log))) return;
     *compared = watch_skip_remote(p, log, *compared);
-    for (int64_t next; *compared < mark; *compared = next) {
+
+    /* On a slow disk this can take minutes, which must not delay a stop. A start compares all again. */
+    for (int64_t next; *compared < mark && !l->m->stop; *compared = next) {
         next = check_some(l, t, index, log, *compared, mark);
         if (next == *compared) break;
     }
