@@ -77,6 +77,7 @@ def restarts_and_upgrades():
         checks, begins, _, waits, ends = block("guides/operate/upgrades.md", "systemctl restart").splitlines()
         reader.shell(f"install -Dt /etc/ottla server.properties; {checks}", host="h2")
         reader.shell(block("guides/operate/upgrades.md", "doctor --upgrade"), host="h2")
+        reader.shell(f"{WAIT}; ottla reassign apply --watch $(ottla reassign propose -r 3 orders)")  # or a restart would stop its writes
         reader.shell(f"{WAIT}; {begins}")
         stop(nodes[2])
         reader.serve(SERVER, "h2")

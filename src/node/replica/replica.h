@@ -227,8 +227,7 @@ bool replica_enough_in_sync(const struct replica *p);
 /* Are there enough, or will there be when the slow followers have returned? The write then waits for that
  * (R-239). */
 bool replica_takes_acks_all(const struct replica *p);
-/* Must acks=1 wait like acks=all, because another replica is about to take over from this slow one
- * (R-239)? */
+/* Must acks=1 wait like acks=all, because another replica is about to take over? */
 bool replica_holds_acks_1(const struct replica *p);
 /* Is the log committed up to that offset, and on this node's disk if flush.messages asks for it? If not,
  * replica_await would wait. */

@@ -24,7 +24,7 @@ int32_t slow_followers_returning(const struct replica *p);
 void slow_followers_set_state(struct replicas *rs, int32_t broker, enum slow_state state);
 /* Call after a change of a state, and about once a second while a broker is avoided. */
 void slow_followers_update_isrs(struct replicas *rs);
-/* Is this broker about to lose its leaderships, because it is slow? */
+/* Is this broker about to lose leaderships, because it is slow or another one has recovered? */
 void slow_followers_set_handover(struct replicas *rs, bool hands_over);
 
 /* Both as wait_meter_take: how long that follower took to confirm records, and this broker to flush them. */
