@@ -226,6 +226,14 @@ static bool is_slow_for_long(const struct tick *t, const struct broker_pace *p) 
     return state == SLOW_RECOVERING || (state == SLOW_NOT && p->suspicion_ms >= SLOW_FOR_MS);
 }
 
+/* A brief and much smaller delay does not count, or peers would take turns at shielding `p`. */
+static bool is_slow_too(const struct tick *t, const struct broker_pace *peer, const struct broker_pace *p) {
+    if (peer->suspicion_ms >= SLOW_FOR_MS / 2) return true;
+
+    const struct slow_evidence *e = find_evidence(peer, t->x->mono_ms);
+    return e && !slow_is_far_above(find_evidence(p, t->x->mono_ms)->delay_ms, e->delay_ms);
+}
+
 /* Avoiding a broker helps only if its peers are quick. */
 static bool stands_out(const struct tick *t, const struct broker_pace *p) {
     const struct image *image = t->c->image;
@@ -234,7 +242,7 @@ static bool stands_out(const struct tick *t, const struct broker_pace *p) {
 
     vec_each (peer, &t->c->slow.paces) {
         bool is_avoided = has_marks && image_slow_mark(image, peer->broker).state == SLOW_AVOIDED;
-        if ((!is_avoided && !peer->suspicion_ms) || are_avoided_together(image, p->broker, peer->broker))
+        if ((!is_avoided && !is_slow_too(t, peer, p)) || are_avoided_together(image, p->broker, peer->broker))
             continue;
         if (is_avoided || tolerated-- == 0) return false;
     }

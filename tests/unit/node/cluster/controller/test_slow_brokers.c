@@ -137,6 +137,17 @@ static void a_delay_that_all_have_is_usual(void **state) {
     assert_int_equal(live(w, 35), 1);
 }
 
+static void restless_peers_shield_nobody(void **state) {
+    struct world *w = with_brokers(state);
+    brokers[2].is_slow = true;
+    for (int second = 0; second < FOUND_S; second++) {
+        brokers[4].usual_ms = second % 2 ? 20 : 0;
+        brokers[6].usual_ms = second % 2 ? 0 : 20;
+        live(w, 1);
+    }
+    assert_int_equal(state_of(w, 2), SLOW_AVOIDED);
+}
+
 static void one_rack_at_a_time(void **state) {
     struct world *w = with_brokers(state);
     brokers[2].is_slow = brokers[3].is_slow = true;
@@ -188,6 +199,7 @@ int main(void) {
         STORY(each_relapse_doubles_the_wait),
         STORY(nobody_is_avoided_without_standing_out),
         STORY(a_delay_that_all_have_is_usual),
+        STORY(restless_peers_shield_nobody),
         STORY(one_rack_at_a_time),
         STORY(it_leads_as_a_last_resort),
         STORY(a_mark_outlasts_its_controller_but_not_its_broker),
