@@ -226,12 +226,19 @@ static bool is_slow_for_long(const struct tick *t, const struct broker_pace *p) 
     return state == SLOW_RECOVERING || (state == SLOW_NOT && p->suspicion_ms >= SLOW_FOR_MS);
 }
 
+/* Leaders may wait for many of its writes in a row. 0: nobody accuses it now. */
+static int32_t longest_delay_ms(const struct broker_pace *p, int64_t now_ms) {
+    const struct slow_evidence *e = find_evidence(p, now_ms);
+    if (!e) return 0;
+    bool leader_waits_longer = is_fresh(&p->other, now_ms) && p->other.evidence.delay_ms > e->delay_ms;
+    return leader_waits_longer ? p->other.evidence.delay_ms : e->delay_ms;
+}
+
 /* A brief and much smaller delay does not count, or peers would take turns at shielding `p`. */
 static bool is_slow_too(const struct tick *t, const struct broker_pace *peer, const struct broker_pace *p) {
+    int32_t peer_ms = longest_delay_ms(peer, t->x->mono_ms);
     if (peer->suspicion_ms >= SLOW_FOR_MS / 2) return true;
-
-    const struct slow_evidence *e = find_evidence(peer, t->x->mono_ms);
-    return e && !slow_is_far_above(find_evidence(p, t->x->mono_ms)->delay_ms, e->delay_ms);
+    return peer_ms > 0 && !slow_is_far_above(longest_delay_ms(p, t->x->mono_ms), peer_ms);
 }
 
 /* Avoiding a broker helps only if its peers are quick. */
