@@ -233,7 +233,7 @@ def without_settings() -> None:
         assert one.process
         equal(one.process.wait(20), 0, "status")
         check("server: stopped" in one.text(), one.text)
-        check(round(os.path.getsize(image()) / 1e6) <= 125, "the image is larger than the 125 MB that the manual states")
+        check(os.path.getsize(image()) < 125e6, "the image is larger than 125 MB")
 
 
 @case(needs=())
