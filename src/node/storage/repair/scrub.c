@@ -19,7 +19,12 @@
 
 #define STATE_FILE ".ottla-scrub"
 
-enum { LOG_BYTES = 64 << 10 /* what opening a log counts as */, SAVE_MS = 60 * 1000, NAME = 256 };
+enum {
+    LOG_BYTES = 64 << 10, /* what opening a log counts as */
+    STEP_SEGMENTS = 16,   /* each costs several calls however small it is, and a stop waits for the step */
+    SAVE_MS = 60 * 1000,
+    NAME = 256,
+};
 
 struct scrub_log {
     char *name;
@@ -385,6 +390,7 @@ static void save_unless_damaged(struct scrub *s, int64_t now_ms) {
 int64_t scrub_step(struct scrub *s, int64_t bytes, int64_t now_ms) {
     struct scrub_status *status = &s->status;
     int64_t done = 0;
+    int segments = 0;
     while (done < bytes && s->at < s->count && !logdir_is_offline(s->dir)) {
         if (s->log) {
             int64_t read = read_segment(s, bytes - done, now_ms),
@@ -395,6 +401,7 @@ int64_t scrub_step(struct scrub *s, int64_t bytes, int64_t now_ms) {
             continue;
         }
 
+        if (segments++ == STEP_SEGMENTS) break;
         if (now_ms - s->saved_ms >= SAVE_MS) save_unless_damaged(s, now_ms);
         if (begin_segment(s, now_ms)) continue;
         if (!strcmp(s->logs[s->at].name, METADATA_LOG)) check_metadata_snapshots(s);

@@ -128,6 +128,19 @@ static void a_pass_goes_on_after_a_restart(void **state) {
     copy_destroy(c);
 }
 
+static void a_step_opens_few_segments(void **state) {
+    struct copy *c = copy_create(1);
+    copy_append(c, 3, BATCHES);
+    assert_int_equal(log_flush(c->l, COPY_NOW), 0);
+
+    struct scrub *s = scrub_open(c->d);
+    scrub_begin(s, COPY_NOW);
+    scrub_step(s, INT32_MAX, COPY_NOW);
+    assert_in_range(scrub_status(s).bytes_read, BATCH_BYTES, BATCHES / 2 * BATCH_BYTES);
+    assert_true(finish(s).bytes_read >= BATCHES * BATCH_BYTES);
+    copy_destroy(c);
+}
+
 static void an_adopted_time_index_gets_its_sum(void **state) {
     struct copy *c = filled();
     copy_stop(c, STOP_CLEAN);
@@ -150,6 +163,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_whole_log_is_read_and_left_alone),
         cmocka_unit_test(damaged_batches_are_noted),
+        cmocka_unit_test(a_step_opens_few_segments),
         cmocka_unit_test(an_incomplete_log_is_not_recovered_at_each_step),
         cmocka_unit_test(a_damaged_index_is_rebuilt),
         cmocka_unit_test(a_damaged_producer_snapshot_is_deleted),
