@@ -326,9 +326,9 @@ static bool count_time(struct broker_pace *p, int64_t elapsed_ms, int64_t now_ms
     if (p->suspicion_ms < 0) p->suspicion_ms = 0;
     if (p->suspicion_ms > SLOW_FOR_MS + NOTICE_MS) p->suspicion_ms = SLOW_FOR_MS + NOTICE_MS;
 
-    /* A single bad second happens to every broker. */
+    /* A few bad seconds happen to every broker. Only what would be a relapse makes it start over. */
     if (!is_accused) p->kept_pace_ms += elapsed_ms;
-    if (is_accused && p->suspicion_ms > 2 * TICK_MS) p->kept_pace_ms = 0;
+    if (is_accused && p->suspicion_ms >= SLOW_FOR_MS / 2) p->kept_pace_ms = 0;
     return p->suspicion_ms > 0;
 }
 

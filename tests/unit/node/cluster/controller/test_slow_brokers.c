@@ -97,6 +97,20 @@ static void short_spells_move_nothing(void **state) {
     }
 }
 
+static void a_few_bad_seconds_do_not_undo_a_recovery(void **state) {
+    struct world *w = with_brokers(state);
+    brokers[2].is_slow = true;
+    assert_int_equal(live(w, FOUND_S), 1);
+
+    for (int i = 0; i < 2; i++) {
+        brokers[2].is_slow = false;
+        live(w, 20);
+        brokers[2].is_slow = true;
+        live(w, 3);
+    }
+    assert_int_equal(state_of(w, 2), SLOW_NOT);
+}
+
 static void each_relapse_doubles_the_wait(void **state) {
     struct world *w = with_brokers(state);
     int changes = 0;
@@ -196,6 +210,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         STORY(a_slow_broker_is_warned_avoided_and_returns),
         STORY(short_spells_move_nothing),
+        STORY(a_few_bad_seconds_do_not_undo_a_recovery),
         STORY(each_relapse_doubles_the_wait),
         STORY(nobody_is_avoided_without_standing_out),
         STORY(a_delay_that_all_have_is_usual),
