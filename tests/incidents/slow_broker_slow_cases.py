@@ -101,6 +101,27 @@ def a_disk_turns_slow_and_recovers() -> None:
 
 
 @case(seconds=600, needs=())
+def a_handover_cuts_no_acknowledged_record() -> None:
+    """Followers are always a little behind, and all disks are alike, so nobody is avoided."""
+    with Cluster(broker_rack=("a", "b", "c")) as cluster:
+        cluster.create_topic("logs", least=1)
+        for disk in cluster.disks.values():
+            disk.set_delay(5)
+
+        with SteadyWrites(cluster, "logs", PARTITIONS, 0.001, acks=1) as logs:
+            for command, leaders in (
+                ("cluster maintenance start 2", {1, 3}),
+                ("cluster maintenance stop 2", {1, 2, 3}),
+                ("config set topic logs ottla.leader.racks=c", {3}),
+                ("config set topic logs ottla.leader.racks=b", {2}),
+            ):
+                await_writes(logs)
+                cluster.ottla(command)
+                cluster.await_roles("logs", leaders, {1, 2, 3})
+        cluster.check_kept(logs)
+
+
+@case(seconds=600, needs=())
 def no_write_is_refused_when_another_broker_ends() -> None:
     with Cluster() as cluster:
         cluster.create_topic("orders")

@@ -11,7 +11,10 @@ enum {
     AGAIN_MS = 10,
     /* A broker that returns joins its ISRs one by one, and is busy with that. Its leaderships follow in a few
      * large steps, so that clients have to ask for metadata less often. */
-    GATHER_MS = 5000,
+    GATHER_MS = 4000,
+    /* Leaders see a handover coming in the metadata, and then hold acks=1 (R-239). In this time their
+     * followers fetch what was acknowledged before. */
+    NOTICE_MS = 1000,
 };
 
 /* ---- noting partitions ---- */
@@ -70,22 +73,16 @@ static void note_broker(struct controller *c, int32_t broker) {
 static void note_demotions(struct controller *c, const struct config_set *keys,
                            const struct config_set *others) {
     for (int32_t i = 0; keys && i < keys->n; i++) {
-        int32_t broker = maintenance_broker_of(keys->entries[i].name);
-        if (broker < 0) broker = slow_broker_of(kstr_of(keys->entries[i].name));
+        int32_t broker = ranking_demoted_by(keys->entries[i].name);
         if (broker >= 0 && !config_set_get(others, keys->entries[i].name)) note_broker(c, broker);
     }
-}
-
-static bool have_same_racks(const struct config_set *a, const struct config_set *b) {
-    const char *one = config_set_get(a, LEADER_RACKS_KEY), *other = config_set_get(b, LEADER_RACKS_KEY);
-    return one && other ? !strcmp(one, other) : one == other;
 }
 
 static void note_settings(void *ctx, void *old_set, void *new_set) {
     struct controller *c = ctx;
     const struct config_set *before = old_set, *after = new_set, *either = after ? after : before;
 
-    if (either->type == CONFIG_TOPIC && !have_same_racks(before, after)) {
+    if (either->type == CONFIG_TOPIC && !ranking_has_same_racks(before, after)) {
         const struct topic *t = image_topic_by_name(c->image, either->resource, strlen(either->resource));
         if (t) note_topic(c, t, NOT_PREFERRED);
     }
@@ -93,7 +90,7 @@ static void note_settings(void *ctx, void *old_set, void *new_set) {
 
     note_demotions(c, after, before);
     note_demotions(c, before, after);
-    if (have_same_racks(before, after)) return;
+    if (ranking_has_same_racks(before, after)) return;
     pmap_each (const struct topic, t, &c->image->topics_by_id)
         if (!image_config(c->image, CONFIG_TOPIC, t->name, LEADER_RACKS_KEY)) note_topic(c, t, NOT_PREFERRED);
 }
@@ -144,7 +141,12 @@ int32_t handovers_tick(struct controller *c, int64_t mono_ms, struct record_list
     struct handovers *h = &c->handovers;
     if (mono_ms < handovers_due_ms(c)) return 0;
 
-    if (h->sweep.refs.n == 0) begin_sweep(h);
+    if (h->sweep.refs.n == 0) {
+        begin_sweep(h);
+        h->sweep_ms = mono_ms + NOTICE_MS;
+        return 0;
+    }
+
     h->sweep_ms = mono_ms + AGAIN_MS;
     int32_t elected = elections_add_handovers(c, records);
     if (elected > 0)

@@ -23,7 +23,7 @@ enum {
     TICK_MS = 1000,
     FRESH_MS = 4000, /* how long a report counts, if its sender makes no other */
     SLOW_FOR_MS = 8000,
-    NOTICE_MS = 3000, /* in which it stops acknowledging what its followers lack */
+    NOTICE_MS = 2000, /* besides that of every handover, because it may see its mark late */
     REJOIN_MS = 15000,
     REJOIN_MAX_MS = 40000,
     LEAD_MS = 30000,
@@ -82,7 +82,6 @@ void slow_brokers_begin(struct controller *c, int64_t mono_ms) {
 
 void slow_brokers_end(struct slow_brokers *all) {
     vec_free(&all->paces);
-    all->has_returning = false;
     all->due_ms = INT64_MAX;
 }
 
@@ -120,7 +119,7 @@ void controller_report_delays(struct controller *c, const struct controller_cont
     sender->is_exempt = request->is_exempt;
     if (request->is_busy) sender->busy_ms = x->mono_ms;
     response->is_suspected = sender->suspicion_ms > 0 || find_evidence(sender, x->mono_ms);
-    response->hands_over = sender->chosen_ms != 0 || c->slow.has_returning;
+    response->hands_over = sender->chosen_ms != 0;
     response->carried = sender->carried;
     sender->carried = request->carried;
 }
@@ -171,7 +170,6 @@ static void review_mark(const struct tick *t, struct broker_pace *p, bool is_in_
     const struct broker *b = image_broker(t->c->image, p->broker);
     int doublings = mark.relapses < DOUBLINGS_MAX ? mark.relapses : DOUBLINGS_MAX;
     bool may_rejoin = p->kept_pace_ms >= REJOIN_MAX_MS || p->kept_pace_ms >= REJOIN_MS << doublings;
-    t->c->slow.has_returning |= p->kept_pace_ms + NOTICE_MS >= LEAD_MS << doublings;
 
     if (!b || b->fenced) {
         unmark_broker(t, p, "it is down");
@@ -190,7 +188,6 @@ static void review_mark(const struct tick *t, struct broker_pace *p, bool is_in_
 
 static void review_marks(const struct tick *t, bool is_in_force) {
     const struct config_set *keys = image_configs(t->c->image, CONFIG_BROKER, "", 0);
-    t->c->slow.has_returning = false;
     for (int32_t i = 0; keys && i < keys->n; i++) {
         int32_t broker = slow_broker_of(kstr_of(keys->entries[i].name));
         if (broker >= 0) review_mark(t, pace_of(&t->c->slow, broker), is_in_force);

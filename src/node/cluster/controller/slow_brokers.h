@@ -18,7 +18,6 @@ struct slow_brokers {
     VEC(struct broker_pace) paces; /* in the order of their brokers */
     int64_t due_ms;                /* the next tick; INT64_MAX: nobody is suspected or marked */
     int64_t ticked_ms;
-    bool has_returning; /* a marked broker is about to take its leaderships back from the others */
 };
 
 /* For a new active controller. */

@@ -9,7 +9,7 @@
 
 #include "world.h"
 
-enum { PREFERRED = 0, GATHER_MS = 5000, LATER_MS = 100 };
+enum { PREFERRED = 0, GATHER_MS = 4000, NOTICE_MS = 1000, LATER_MS = 100 };
 
 /* Brokers 2 and 3 are in rack a, 4 and 5 in b, and 6 in c. Broker 1 has no rack. */
 static struct world *with_racks(void **state) {
@@ -33,10 +33,12 @@ static void prefer(struct world *w, const char *racks) {
     configure(w, CONFIG_TOPIC, "t", LEADER_RACKS_KEY, racks);
 }
 
-/* Does what is due now, which must be `records`, and checks the leader. */
-static void assert_leader_at_once(struct world *w, int32_t records, int32_t leader) {
+/* Waits for the notice, does what is due then, which must be `records`, and checks the leader. */
+static void assert_leader_soon(struct world *w, int32_t records, int32_t leader) {
     if (records) assert_true(controller_due_ms(w->c) <= w->x.mono_ms);
-    assert_int_equal(pass(w, 0), records);
+    assert_int_equal(pass(w, 0), 0);
+    assert_int_equal(pass(w, NOTICE_MS - 1), 0);
+    assert_int_equal(pass(w, 1), records);
     assert_int_equal(p0(w)->leader, leader);
 }
 
@@ -77,13 +79,13 @@ static void a_broker_in_maintenance_hands_over_and_takes_back(void **state) {
     struct world *w = with_racks(state);
     TOPIC_ON(w, 2, 4, 6);
     set_maintenance(w, 2, true);
-    assert_leader_at_once(w, 1, 4);
+    assert_leader_soon(w, 1, 4);
     assert_partition(w, 4, "2,4,6", "");
     assert_ids(p0(w)->replicas, p0(w)->replicas_n, "2,4,6");
     assert_int_equal(elect_preferred(w), KERR_ELECTION_NOT_NEEDED);
 
     set_maintenance(w, 2, false);
-    assert_leader_at_once(w, 1, 2);
+    assert_leader_soon(w, 1, 2);
     assert_int_equal(pass(w, LATER_MS), 0);
 }
 
@@ -99,7 +101,7 @@ static void it_leads_only_where_nobody_else_can(void **state) {
 
     beat(w, 4, 0);
     ASK_ISR(w, 2, 4);
-    assert_leader_at_once(w, 1, 4);
+    assert_leader_soon(w, 1, 4);
 }
 
 static void a_new_controller_finishes_the_handover(void **state) {
@@ -107,11 +109,11 @@ static void a_new_controller_finishes_the_handover(void **state) {
     TOPIC_ON(w, 2, 4, 6);
     set_maintenance(w, 2, true);
     fail_over(w);
-    assert_leader_at_once(w, 1, 4);
+    assert_leader_soon(w, 1, 4);
 
     prefer(w, "c");
     fail_over(w);
-    assert_leader_at_once(w, 1, 6);
+    assert_leader_soon(w, 1, 6);
 }
 
 static void a_partition_that_is_noted_twice_changes_once(void **state) {
@@ -119,7 +121,7 @@ static void a_partition_that_is_noted_twice_changes_once(void **state) {
     TOPIC_ON(w, 2, 4, 6);
     set_maintenance(w, 2, true);
     prefer(w, "c");
-    assert_leader_at_once(w, 1, 6);
+    assert_leader_soon(w, 1, 6);
     assert_int_equal(p0(w)->leader_epoch, 1);
 }
 
@@ -137,7 +139,7 @@ static void leaders_follow_the_racks_and_return(void **state) {
     struct world *w = with_racks(state);
     TOPIC_ON(w, 6, 4, 2);
     prefer(w, "a,b");
-    assert_leader_at_once(w, 1, 2);
+    assert_leader_soon(w, 1, 2);
     fence(w, 2);
     assert_int_equal(p0(w)->leader, 4);
     assert_int_equal(elect_preferred(w), KERR_PREFERRED_LEADER_NOT_AVAILABLE);
@@ -146,11 +148,12 @@ static void leaders_follow_the_racks_and_return(void **state) {
     ASK_ISR(w, 6, 4, 2);
     assert_int_equal(controller_due_ms(w->c), w->x.mono_ms + GATHER_MS);
     assert_int_equal(pass(w, GATHER_MS - 1), 0);
-    assert_int_equal(pass(w, 1), 1);
+    assert_int_equal(pass(w, 1), 0);
+    assert_int_equal(pass(w, NOTICE_MS), 1);
     assert_int_equal(p0(w)->leader, 2);
 
     prefer(w, NULL);
-    assert_leader_at_once(w, 1, 6);
+    assert_leader_soon(w, 1, 6);
 }
 
 static void a_leader_does_not_give_way_to_its_equal(void **state) {
@@ -170,14 +173,14 @@ static void the_default_counts_for_topics_without_their_own(void **state) {
     struct world *w = with_racks(state);
     configure(w, CONFIG_BROKER, "", LEADER_RACKS_KEY, "b");
     TOPIC_ON(w, 2, 4, 6);
-    assert_leader_at_once(w, 0, 4);
+    assert_leader_soon(w, 0, 4);
     configure(w, CONFIG_BROKER, "", LEADER_RACKS_KEY, "c");
-    assert_leader_at_once(w, 1, 6);
+    assert_leader_soon(w, 1, 6);
 
     prefer(w, "");
-    assert_leader_at_once(w, 1, 2);
+    assert_leader_soon(w, 1, 2);
     configure(w, CONFIG_BROKER, "", LEADER_RACKS_KEY, "b");
-    assert_leader_at_once(w, 0, 2);
+    assert_leader_soon(w, 0, 2);
 }
 
 static void maintenance_outweighs_the_racks(void **state) {
@@ -185,7 +188,7 @@ static void maintenance_outweighs_the_racks(void **state) {
     TOPIC_ON(w, 6, 4, 2);
     prefer(w, "a,b");
     set_maintenance(w, 2, true);
-    assert_leader_at_once(w, 1, 4);
+    assert_leader_soon(w, 1, 4);
 }
 
 /* The command for it puts the replica with the most records first. */
@@ -193,7 +196,7 @@ static void an_unclean_election_ignores_the_ranking(void **state) {
     struct world *w = with_racks(state);
     TOPIC_ON(w, 6, 4, 2);
     prefer(w, "a,b");
-    assert_leader_at_once(w, 1, 2);
+    assert_leader_soon(w, 1, 2);
     ASK_ISR(w, 2);
     configure(w, CONFIG_TOPIC, "t", "unclean.leader.election.enable", "true");
     fence(w, 2);

@@ -83,10 +83,9 @@ static void a_slow_broker_is_warned_avoided_and_returns(void **state) {
     brokers[2].is_slow = false;
     assert_int_equal(live(w, 20), 0);
     assert_int_equal(state_of(w, 2), SLOW_RECOVERING);
-    while (!brokers[4].hands_over) assert_int_equal(live(w, 1), 0);
-    assert_int_equal(live(w, 5), 1);
+    assert_int_equal(live(w, 15), 1);
     assert_true(p0(w)->leader == 2 && !image_has_slow_marks(w->image));
-    assert_false(brokers[4].hands_over);
+    assert_false(brokers[2].hands_over);
 }
 
 static void short_spells_move_nothing(void **state) {
