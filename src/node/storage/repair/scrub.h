@@ -36,7 +36,7 @@ struct scrub *scrub_open(struct logdir *d);
 void scrub_close(struct scrub *s); /* NULL is allowed; before the directory is closed */
 /* Begins a pass; one that is running starts over. */
 void scrub_begin(struct scrub *s, int64_t now_ms);
-/* Reads about so many bytes of a running pass, or fewer if the segments are small. Returns how many they were. */
+/* Reads about so many bytes of a running pass, or fewer of small segments. Returns how many they were. */
 int64_t scrub_step(struct scrub *s, int64_t bytes, int64_t now_ms);
 struct scrub_status scrub_status(const struct scrub *s);
 
