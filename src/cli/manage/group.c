@@ -3,12 +3,12 @@
 
 #include <stdio.h>
 
-#include "api/list_groups.h"
 #include "api/offset_delete.h"
 #include "cli/cli.h"
 #include "cli/command.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
+#include "client/admin/groups/batch.h"
 #include "client/admin/send.h"
 #include "kafka/wire/kerr.h"
 #include "cli/names.h"
@@ -180,41 +180,62 @@ static void view_text(const struct group_view *g) {
     if (g->partitions_n) partitions_text(g);
 }
 
-static int describe_one(struct cli *c, struct admin *a, const char *name, struct json *j) {
+struct description {
+    const struct cli *c;
+    struct json json;
+    int shown, status;
+};
+
+static void show_group(struct description *d, const struct group_view *g) {
+    if (d->c->json) {
+        view_json(g, &d->json);
+        return;
+    }
+    if (d->shown++) putchar('\n');
+    view_text(g);
+}
+
+static void describe_named(struct description *d, struct admin *a, const char *name) {
     struct group_view g;
     bool missing;
     int status = group_ask(a, name, &g, &missing);
     if (!status && missing) status = cli_name_fail(a, NAME_GROUP, name);
     if (!status) status = group_ask_committed(a, &g);
     if (!status) status = group_ask_ends(a, &g);
-    if (status) return status;
-    if (c->json)
-        view_json(&g, j);
+
+    if (status)
+        d->status = status;
     else
-        view_text(&g);
-    return 0;
+        show_group(d, &g);
+}
+
+static bool visit_group(void *context, const struct group_visit *visit) {
+    struct description *d = context;
+    if (visit->status)
+        d->status = visit->status;
+    else
+        show_group(d, &visit->view);
+    return true;
 }
 
 static int group_describe(struct cli *c, struct admin *a) {
     struct list_groups_response_listed_group *v = NULL;
-    int32_t n = c->args_n;
-    int status = n ? 0 : group_ask_list(a, &v, &n);
+    int32_t n = 0, kept = 0;
+    int status = c->args_n ? 0 : group_ask_list(a, &v, &n);
     if (status) return status;
+    for (int32_t i = 0; i < n; i++)
+        if (kstr_is(v[i].group_type, "classic") || kstr_is(v[i].group_type, "consumer") ||
+            kstr_is(v[i].group_type, "streams"))
+            v[kept++] = v[i];
 
-    struct json j;
-    json_init(&j);
-    json_open(&j, '[');
-    for (int32_t i = 0; i < n; i++) {
-        if (v && !kstr_is(v[i].group_type, "classic") && !kstr_is(v[i].group_type, "consumer") &&
-            !kstr_is(v[i].group_type, "streams"))
-            continue;
-        if (i && !c->json) putchar('\n');
-        int one = describe_one(c, a, v ? admin_cstr(a, v[i].group_id) : c->args[i], &j);
-        if (one) status = one;
-    }
-    json_close(&j, ']');
-    json_print_if(c->json, &j);
-    return status;
+    struct description d = {c};
+    json_init(&d.json);
+    json_open(&d.json, '[');
+    for (int i = 0; i < c->args_n; i++) describe_named(&d, a, c->args[i]);
+    groups_walk(a, v, kept, GROUP_MEMBERS | GROUP_OFFSETS | GROUP_ENDS, visit_group, &d);
+    json_close(&d.json, ']');
+    json_print_if(c->json, &d.json);
+    return d.status;
 }
 
 /* ---- delete ---- */

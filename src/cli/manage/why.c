@@ -2,8 +2,8 @@
  * was written by clients, so every text passes `harmless` on its way to the terminal. */
 #include <stdio.h>
 
-#include "api/list_groups.h"
 #include "base/charset.h"
+#include "base/mem.h"
 #include "base/time/date.h"
 #include "cli/admin.h"
 #include "cli/connector/connect_api.h"
@@ -12,6 +12,7 @@
 #include "cli/output.h"
 #include "cli/text.h"
 #include "cli/upgrade/upgrade.h"
+#include "client/admin/groups/batch.h"
 #include "services/health/why.h"
 #include "cli/names.h"
 #include "cli/manage/bundle.h"
@@ -152,6 +153,32 @@ static void add_group(struct admin *a, const struct group_lag *l, struct table *
     json_close(j, '}');
 }
 
+/* n: at most GROUP_BATCH_MAX. */
+static int add_groups(struct admin *a, const struct list_groups_response_listed_group *groups, int32_t n,
+                      struct table *t, struct json *j) {
+    struct group_batch batch;
+    struct group_lag *lags = xcalloc((size_t)n, sizeof *lags);
+    group_batch_ask(&batch, a, groups, n, GROUP_MEMBERS | GROUP_OFFSETS);
+    lag_ask_batch(&batch, lags);
+
+    int status = 0;
+    struct admin one = *a; /* with memory for one group at a time */
+    for (int32_t i = 0; i < n; i++) {
+        bool missing = false;
+        arena_init(&one.arena, a->arena.limit);
+        if (!batch.groups[i].is_answered &&
+            lag_ask(&one, admin_cstr(&one, groups[i].group_id), &lags[i], &missing))
+            status = CLI_FAILED;
+        else if (!missing)
+            add_group(&one, &lags[i], t, j);
+        arena_free(&one.arena);
+    }
+
+    group_batch_free(&batch);
+    free(lags);
+    return status;
+}
+
 static int list_groups(struct cli *c, struct admin *a) {
     static const char *const headings[] = {"GROUP", "-MEMBERS", "-LAG", "-WAITING", "CAUSE", "WHY"};
     struct list_groups_response_listed_group *v;
@@ -160,20 +187,13 @@ static int list_groups(struct cli *c, struct admin *a) {
     int32_t n;
     int status = group_ask_list(a, &v, &n);
     if (status) return status;
-    struct admin one = *a; /* with memory for one group at a time */
+
     table_init(&t, headings, 6);
     json_init(&j);
     json_open(&j, '[');
-    for (int32_t i = 0; i < n; i++) {
-        struct group_lag lag;
-        bool missing;
-        arena_init(&one.arena, a->arena.limit);
-        if (lag_ask(&one, admin_cstr(&one, v[i].group_id), &lag, &missing))
+    for (int32_t i = 0; i < n; i += GROUP_BATCH_MAX)
+        if (add_groups(a, v + i, n - i < GROUP_BATCH_MAX ? n - i : GROUP_BATCH_MAX, &t, &j))
             status = CLI_FAILED;
-        else if (!missing)
-            add_group(&one, &lag, &t, &j);
-        arena_free(&one.arena);
-    }
     json_close(&j, ']');
     output_print(c->json, &j, &t);
     return status;

@@ -4,10 +4,10 @@
 #include <stdio.h>
 
 #include "api/describe_groups.h"
-#include "api/list_groups.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "client/admin/access/acls.h"
+#include "client/admin/groups/batch.h"
 #include "client/admin/groups/shares.h"
 #include "client/compare/comparison.h"
 #include "client/service_copy/store.h"
@@ -15,14 +15,12 @@
 
 #define SHARE_GROUP "share group "
 
-struct listed_group {
-    char *name;
-    bool is_share;
-};
+typedef struct list_groups_response_listed_group listed_group;
 
+/* Each group has a copy of its name that ends with a NUL, and no other text. */
 struct group_list {
     int side;
-    VEC(struct listed_group) groups;
+    VEC(listed_group) with_commits, shares;
 };
 
 /* ---- one group ---- */
@@ -57,16 +55,38 @@ static void add_position(struct compare_worker *worker, int side, const char *la
                                                topic->is_linked});
 }
 
-/* Each of these two returns 0 or ADMIN_FAILED. */
-
-static int read_commits(struct compare_worker *worker, int side, const char *name, const char *label) {
-    struct group_view view = {.name = kstr_of(name)};
-    if (group_ask_committed(&worker->clients[side].admin, &view)) return ADMIN_FAILED;
-
-    for (int32_t i = 0; i < view.partitions_n; i++) add_position(worker, side, label, &view.partitions[i]);
-    return 0;
+static void add_unchecked(struct compare_worker *worker, int side, const char *label) {
+    comparison_add_unchecked(worker->comparison, &(struct compare_subject){COMPARE_GROUPS, NULL, -1, label},
+                             side, "%s", worker->clients[side].error);
 }
 
+struct commits_reading {
+    struct compare_worker *worker;
+    int side;
+};
+
+static bool add_commits(void *context, const struct group_visit *visit) {
+    const struct commits_reading *reading = context;
+    struct compare_worker *worker = reading->worker;
+    const char *label =
+        arena_printf(&worker->clients[reading->side].admin.arena, "group %s", visit->listed->group_id.s);
+
+    if (visit->status) add_unchecked(worker, reading->side, label);
+    for (int32_t i = 0; !visit->status && i < visit->view.partitions_n; i++)
+        add_position(worker, reading->side, label, &visit->view.partitions[i]);
+    return true;
+}
+
+/* A task: one batch of groups. */
+static void read_commits(struct compare_worker *worker, void *arg, int index) {
+    const struct group_list *list = arg;
+    int first = index * GROUP_BATCH_MAX, left = list->with_commits.n - first;
+    groups_walk(&worker->clients[list->side].admin, list->with_commits.at + first,
+                left < GROUP_BATCH_MAX ? left : GROUP_BATCH_MAX, GROUP_OFFSETS, add_commits,
+                &(struct commits_reading){worker, list->side});
+}
+
+/* 0 or ADMIN_FAILED. */
 static int read_share_starts(struct compare_worker *worker, int side, const char *name, const char *label) {
     struct admin *admin = &worker->clients[side].admin;
     struct describe_share_group_offsets_response response;
@@ -90,19 +110,12 @@ static int read_share_starts(struct compare_worker *worker, int side, const char
     return 0;
 }
 
-static void read_group(struct compare_worker *worker, void *arg, int index) {
+/* A task. */
+static void read_share_group(struct compare_worker *worker, void *arg, int index) {
     const struct group_list *list = arg;
-    const struct listed_group *group = &list->groups.at[index];
-    struct compare_client *client = &worker->clients[list->side];
-    const char *label =
-        arena_printf(&client->admin.arena, "%s%s", group->is_share ? SHARE_GROUP : "group ", group->name);
-
-    int status = group->is_share ? read_share_starts(worker, list->side, group->name, label)
-                                 : read_commits(worker, list->side, group->name, label);
-    if (status)
-        comparison_add_unchecked(worker->comparison,
-                                 &(struct compare_subject){COMPARE_GROUPS, NULL, -1, label}, list->side, "%s",
-                                 client->error);
+    const char *name = list->shares.at[index].group_id.s;
+    const char *label = arena_printf(&worker->clients[list->side].admin.arena, SHARE_GROUP "%s", name);
+    if (read_share_starts(worker, list->side, name, label)) add_unchecked(worker, list->side, label);
 }
 
 /* ---- the list of groups ---- */
@@ -141,19 +154,24 @@ static int list_groups(struct cluster_comparison *comparison, struct group_list 
         return admin_fail(admin,
                           "this user may not describe every group: allow it to describe the group '*'");
 
-    struct list_groups_response_listed_group *listed;
+    listed_group *listed;
     int32_t n;
     if (check_coordinators(admin) || group_ask_list(admin, &listed, &n)) return ADMIN_FAILED;
 
     for (int32_t i = 0; i < n; i++) {
         struct kstr name = listed[i].group_id;
-        if (name.len > 0 && memchr(name.s, 0, (size_t)name.len))
+        if (name.len > 0 && memchr(name.s, 0, (size_t)name.len)) {
             comparison_add_unchecked(comparison,
                                      &(struct compare_subject){COMPARE_GROUPS, NULL, -1, "a group"},
                                      list->side, "its name has a NUL");
+            continue;
+        }
+
+        listed_group copy = {.group_id = kstr_of(xstrdup(admin_cstr(admin, name)))};
+        if (kstr_is(listed[i].protocol_type, "share"))
+            vec_push(&list->shares, copy);
         else
-            vec_push(&list->groups, (struct listed_group){xstrdup(admin_cstr(admin, name)),
-                                                          kstr_is(listed[i].protocol_type, "share")});
+            vec_push(&list->with_commits, copy);
     }
     return 0;
 }
@@ -188,9 +206,14 @@ void compare_read_groups(struct cluster_comparison *comparison) {
             comparison_add_unchecked(comparison, COMPARE_WHOLE(COMPARE_GROUPS), side, "%s",
                                      comparison_client(comparison, side)->error);
 
-        comparison_run_tasks(comparison, read_group, &list, list.groups.n);
+        int batches = (list.with_commits.n + GROUP_BATCH_MAX - 1) / GROUP_BATCH_MAX;
+        comparison_run_tasks(comparison, read_commits, &list, batches);
+        comparison_run_tasks(comparison, read_share_group, &list, list.shares.n);
         read_stored_share_starts(comparison, side);
-        vec_each (group, &list.groups) free(group->name);
-        vec_free(&list.groups);
+
+        vec_each (group, &list.with_commits) free((char *)group->group_id.s);
+        vec_each (group, &list.shares) free((char *)group->group_id.s);
+        vec_free(&list.with_commits);
+        vec_free(&list.shares);
     }
 }

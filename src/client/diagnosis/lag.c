@@ -7,9 +7,9 @@
 
 #include "api/describe_causes.h"
 #include "api/fetch.h"
-#include "api/list_groups.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "client/admin/groups/batch.h"
 #include "client/admin/groups/shares.h"
 #include "client/admin/send.h"
 #include "client/diagnosis/held_back.h"
@@ -84,6 +84,23 @@ static int16_t progress_code(const void *response) {
     return r->progress ? r->progress->error_code : 0;
 }
 
+static int keep_progress(struct admin *a, struct group_lag *l,
+                         const struct describe_causes_response_progress *progress) {
+    l->progress = progress;
+    l->reported_ms = clock_mono_ms();
+
+    /* Kafka's requests do not list a partition that has neither an offset nor a member. */
+    for (int32_t t = 0; t < progress->topics_n; t++) {
+        const struct describe_causes_response_topic *topic = &progress->topics[t];
+        for (int32_t i = 0; i < topic->partitions_n; i++) {
+            const struct describe_causes_response_partition *p = &topic->partitions[i];
+            if (p->offset < 0 && !p->member && !group_partition(a, &l->view, topic->name, p->partition))
+                return admin_fail(a, "too many partitions");
+        }
+    }
+    return 0;
+}
+
 static int ask_progress(struct admin *a, struct group_lag *l) {
     struct describe_causes_request q;
     struct describe_causes_response r;
@@ -100,19 +117,7 @@ static int ask_progress(struct admin *a, struct group_lag *l) {
     if (!r.progress || r.progress->error_code == KERR_GROUP_ID_NOT_FOUND) return 0;
     if (r.progress->error_code) return admin_reject(a, l->view.name.s, r.progress->error_code, KSTR_NULL);
 
-    l->progress = r.progress;
-    l->reported_ms = clock_mono_ms();
-
-    /* Kafka's requests do not list a partition that has neither an offset nor a member. */
-    for (int32_t t = 0; t < r.progress->topics_n; t++) {
-        const struct describe_causes_response_topic *topic = &r.progress->topics[t];
-        for (int32_t i = 0; i < topic->partitions_n; i++) {
-            const struct describe_causes_response_partition *p = &topic->partitions[i];
-            if (p->offset < 0 && !p->member && !group_partition(a, &l->view, topic->name, p->partition))
-                return admin_fail(a, "too many partitions");
-        }
-    }
-    return 0;
+    return keep_progress(a, l, r.progress);
 }
 
 /* Members and state stay as the view has them, which the words refer to. */
@@ -312,56 +317,155 @@ int lag_ask_leaders(struct admin *a, struct group_lag *lags, int32_t lags_n, lag
     return 0;
 }
 
-/* ---- one group ---- */
+/* ---- groups that are shown ---- */
 
-/* The group's ages by timestamps are shown, so all headers are read. A leader that has reported no end is not
+struct shown_groups {
+    struct group_lag *lags;
+    int32_t n;
+};
+
+/* The groups' ages by timestamps are shown, so all headers are read. A leader that has reported no end is not
  * waited for again. */
-static int send_for_one(void *lag, struct admin *a, int32_t node, const void *request, void *response) {
-    const struct group_view *view = &((struct group_lag *)lag)->view;
+static int send_for_shown(void *context, struct admin *a, int32_t node, const void *request, void *response) {
+    const struct shown_groups *shown = context;
     const struct describe_causes_request *q = request;
     bool has_answered = false;
-    for (int32_t i = 0; i < view->partitions_n; i++)
-        has_answered |= view->partitions[i].leader == node && view->partitions[i].end >= 0;
+    for (const struct group_lag *l = shown->lags; l < shown->lags + shown->n; l++)
+        for (int32_t i = 0; i < l->view.partitions_n; i++)
+            has_answered |= l->view.partitions[i].leader == node && l->view.partitions[i].end >= 0;
     if (!has_answered) return OE_TIMEOUT;
 
     for (int32_t i = 0; i < q->positions_n; i++) q->positions[i].header_after_ms = 0;
     return admin_send_node(a, node, 0, API_DESCRIBE_CAUSES, q, response);
 }
 
-/* The leader refuses or delays fetches, and the coordinator commits. */
-static void ask_obstacle(struct admin *a, struct group_lag *l, int32_t coordinator) {
+static int ask_leaders_of_shown(struct admin *a, struct group_lag *lags, int32_t n) {
+    return lag_ask_leaders(a, lags, n, send_for_shown, &(struct shown_groups){lags, n});
+}
+
+/* The events of the brokers that have been asked. A list in the admin's arena. */
+struct broker_events {
+    struct broker_events *next;
+    int32_t node;
+    struct describe_causes_response response;
+};
+
+/* Asks each broker once. One that does not answer has no events. NULL: the arena is full. */
+static const struct describe_causes_response *events_of(struct admin *a, struct broker_events **known,
+                                                        int32_t node) {
+    for (const struct broker_events *events = *known; events; events = events->next)
+        if (events->node == node) return &events->response;
+
+    struct broker_events *events = arena_calloc(&a->arena, 1, sizeof *events);
+    if (!events) return NULL;
+    *events = (struct broker_events){*known, node};
+    *known = events;
+
     struct describe_causes_request q;
-    struct describe_causes_response r;
     describe_causes_request_init(&q);
     q.chapters = LAG_OBSTACLE_CHAPTERS;
+    if (admin_send_node(a, node, TIMEOUT_MS, API_DESCRIBE_CAUSES, &q, &events->response))
+        events->response.events_n = 0;
+    return &events->response;
+}
+
+/* The leader refuses or delays fetches, and the coordinator commits. */
+static void ask_obstacle(struct admin *a, struct group_lag *l, int32_t coordinator,
+                         struct broker_events **known) {
+    if (!l->progress || !lag_may_have_obstacle(l)) return;
 
     int32_t nodes[] = {coordinator, l->view.partitions[l->verdict.worst].leader};
-    for (int i = nodes[0] == nodes[1]; i < 2 && !l->obstacle; i++)
-        if (!admin_send_node(a, nodes[i], TIMEOUT_MS, API_DESCRIBE_CAUSES, &q, &r))
-            lag_find_obstacle(a, l, &r);
+    for (int i = nodes[0] == nodes[1]; i < 2 && !l->obstacle; i++) {
+        const struct describe_causes_response *events = events_of(a, known, nodes[i]);
+        if (events) lag_find_obstacle(a, l, events);
+    }
+}
+
+/* The view has its offsets and ends. */
+static int gather_facts(struct admin *a, struct group_lag *l) {
+    l->partitions = arena_calloc(&a->arena, (size_t)l->view.partitions_n + 1, sizeof *l->partitions);
+    if (!l->partitions) return admin_fail(a, "too many partitions");
+
+    take_view(l);
+    if (!l->progress) return confirm_deleted(a, l);
+    take_progress(l);
+    return 0;
 }
 
 int lag_ask(struct admin *a, const char *group, struct group_lag *l, bool *missing) {
     *l = (struct group_lag){.verdict.worst = -1};
     int status = group_ask(a, group, &l->view, missing);
     if (status || *missing) return status;
+
     status =
         kstr_is(l->view.type, "share") ? share_ask_starts(a, &l->view) : group_ask_committed(a, &l->view);
     if (!status) status = ask_progress(a, l);
     if (!status) status = group_ask_ends(a, &l->view);
-    if (status) return status;
-    l->partitions = arena_calloc(&a->arena, (size_t)l->view.partitions_n + 1, sizeof *l->partitions);
-    if (!l->partitions) return admin_fail(a, "too many partitions");
-
-    take_view(l);
-    if (l->progress)
-        take_progress(l);
-    else
-        status = confirm_deleted(a, l);
-    if (!status) status = lag_ask_leaders(a, l, 1, send_for_one, l);
-    if (!status && l->progress && lag_may_have_obstacle(l)) ask_obstacle(a, l, client_coordinator(a->client));
+    if (!status) status = gather_facts(a, l);
+    if (!status) status = ask_leaders_of_shown(a, l, 1);
+    if (!status) ask_obstacle(a, l, client_coordinator(a->client), &(struct broker_events *){NULL});
     return status;
 }
+
+/* ---- a batch of groups that are shown ---- */
+
+struct lag_batch {
+    struct group_batch *batch;
+    struct group_lag *lags; /* in the order of its groups */
+};
+
+static void ask_progress_of_run(const struct group_run *run, void *context) {
+    const struct lag_batch *all = context;
+    struct describe_causes_request q;
+    struct describe_causes_response r;
+    describe_causes_request_init(&q);
+    q.group_ids = run->names;
+    q.group_ids_n = run->n;
+    int err = group_run_send(run, API_DESCRIBE_CAUSES, 0, &q, &r);
+
+    for (int32_t i = 0; i < run->n; i++) {
+        struct batched_group *group = run->groups[i];
+        group->is_answered = err == OE_UNSUPPORTED; /* Apache Kafka reports no progress */
+        if (err || r.progresses_n != run->n || r.progresses[i].error_code) continue;
+
+        struct group_lag *l = &all->lags[group - all->batch->groups];
+        l->view = group->view;
+        group->is_answered = !keep_progress(run->admin, l, &r.progresses[i]);
+        group->view = l->view; /* it may have more partitions */
+    }
+}
+
+void lag_ask_batch(struct group_batch *batch, struct group_lag *lags) {
+    struct admin *a = &batch->admin;
+    for (int32_t i = 0; i < batch->n; i++) lags[i] = (struct group_lag){.verdict.worst = -1};
+    group_batch_ask_runs(batch, ask_progress_of_run, &(struct lag_batch){batch, lags});
+    group_batch_ask_ends(batch);
+
+    bool has_all_progress = true;
+    for (int32_t i = 0; i < batch->n; i++) {
+        struct batched_group *group = &batch->groups[i];
+        lags[i].view = group->view;
+        lags[i].view.name = kstr_of(admin_cstr(a, group->view.name));
+        if (group->is_answered) group->is_answered = !gather_facts(a, &lags[i]);
+
+        if (group->is_answered)
+            has_all_progress &= lags[i].progress != NULL;
+        else
+            lags[i] = (struct group_lag){.verdict.worst = -1};
+    }
+
+    /* Apache Kafka tells an age only for a fetch, and each group has its own allowance of those. */
+    int32_t step = has_all_progress ? batch->n : 1;
+    for (int32_t first = 0; first < batch->n; first += step)
+        if (ask_leaders_of_shown(a, lags + first, step))
+            for (int32_t i = first; i < first + step; i++) batch->groups[i].is_answered = false;
+
+    struct broker_events *known = NULL;
+    for (int32_t i = 0; i < batch->n; i++)
+        if (batch->groups[i].is_answered) ask_obstacle(a, &lags[i], batch->groups[i].coordinator, &known);
+}
+
+/* ---- about a lag ---- */
 
 void lag_ask_transaction(struct admin *a, struct group_lag *l) {
     int32_t worst = l->verdict.worst;

@@ -9,6 +9,7 @@
 
 struct describe_causes_response;
 struct describe_causes_response_progress;
+struct group_batch;
 struct held_back;
 struct node_event;
 
@@ -32,6 +33,9 @@ struct group_lag {
  * partitions that are furthest behind, if it may read them. *missing: there is no such group, which is no
  * error here. 0 or ADMIN_FAILED. */
 int lag_ask(struct admin *a, const char *group, struct group_lag *lag, bool *missing);
+/* The same for each group of a batch that has GROUP_MEMBERS and GROUP_OFFSETS. lags[i] is for its group i,
+ * and is valid if that is still answered afterwards. The memory is the batch's. */
+void lag_ask_batch(struct group_batch *batch, struct group_lag *lags);
 /* If the group waits for an open transaction, asks which one that is, so that the words can name it. */
 void lag_ask_transaction(struct admin *a, struct group_lag *lag);
 /* For a coordinator that does not report when offsets moved: judges again, knowing the same group as it was

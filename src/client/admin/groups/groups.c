@@ -8,12 +8,10 @@
 #include "api/offset_fetch.h"
 #include "api/share_group_describe.h"
 #include "base/sort.h"
-#include "client/admin/groups/groups.h"
+#include "client/admin/groups/answers.h"
 #include "client/admin/send.h"
 #include "kafka/wire/kerr.h"
 #include "records/consumer_protocol.h"
-
-enum { OFFSET_FETCH_BY_NAME = 9 };
 
 struct group_partition *group_partition(struct admin *a, struct group_view *g, struct kstr topic,
                                         int32_t partition) {
@@ -21,7 +19,7 @@ struct group_partition *group_partition(struct admin *a, struct group_view *g, s
         if (g->partitions[i].partition == partition && kstr_equal(g->partitions[i].topic, topic))
             return &g->partitions[i];
     if (g->partitions_n == g->partitions_cap) {
-        int32_t cap = g->partitions_cap ? g->partitions_cap * 2 : 64;
+        int32_t cap = g->partitions_cap ? g->partitions_cap * 2 : 8;
         struct group_partition *more = arena_calloc(&a->arena, (size_t)cap, sizeof *more);
         if (!more) return NULL;
         if (g->partitions_n) memcpy(more, g->partitions, (size_t)g->partitions_n * sizeof *more);
@@ -64,8 +62,8 @@ int group_try_describe(struct admin *a, int16_t key, const char *name, struct gr
     return admin_send_coordinator(a, name, key, &q, r);
 }
 
-static int keep_described(struct admin *a, struct group_view *g, bool is_share,
-                          const struct group_describe_response_described_group *r) {
+int group_keep_described(struct admin *a, struct group_view *g, bool is_share,
+                         const struct group_describe_response_described_group *r) {
     g->state = r->group_state;
     g->type = is_share ? KSTR("share") : KSTR("consumer");
     g->assignor = r->assignor_name;
@@ -108,8 +106,8 @@ static int keep_assignment(struct admin *a, struct group_view *g, int32_t member
     return 0;
 }
 
-static int keep_classic(struct admin *a, struct group_view *g,
-                        const struct describe_groups_response_described_group *r) {
+int group_keep_classic(struct admin *a, struct group_view *g,
+                       const struct describe_groups_response_described_group *r) {
     g->state = r->group_state;
     g->type = KSTR("classic");
     g->assignor = r->protocol_data;
@@ -141,7 +139,7 @@ static int ask_classic(struct admin *a, const char *name, struct group_view *g, 
         d->error_code == KERR_GROUP_ID_NOT_FOUND || (!d->error_code && kstr_is(d->group_state, "Dead"));
     if (*missing) return 0;
     if (d->error_code) return admin_reject(a, name, d->error_code, d->error_message);
-    return keep_classic(a, g, d) ? admin_fail(a, "%s: the group is too large", name) : 0;
+    return group_keep_classic(a, g, d) ? admin_fail(a, "%s: the group is too large", name) : 0;
 }
 
 /* ---- a group of any type ---- */
@@ -153,7 +151,8 @@ static int ask_share(struct admin *a, const char *name, struct group_view *g, bo
     *missing = true;
     if (err || r.groups_n != 1 || r.groups[0].error_code) return 0;
     *missing = false;
-    return keep_described(a, g, true, &r.groups[0]) ? admin_fail(a, "%s: the group is too large", name) : 0;
+    return group_keep_described(a, g, true, &r.groups[0]) ? admin_fail(a, "%s: the group is too large", name)
+                                                          : 0;
 }
 
 static int ask_others(struct admin *a, const char *name, struct group_view *g, bool *missing) {
@@ -177,7 +176,8 @@ int group_ask(struct admin *a, const char *name, struct group_view *g, bool *mis
     if (code == KERR_GROUP_ID_NOT_FOUND || code == KERR_UNSUPPORTED_VERSION)
         return ask_others(a, name, g, missing);
     if (code) return admin_reject(a, name, code, r.groups[0].error_message);
-    return keep_described(a, g, false, &r.groups[0]) ? admin_fail(a, "%s: the group is too large", name) : 0;
+    return group_keep_described(a, g, false, &r.groups[0]) ? admin_fail(a, "%s: the group is too large", name)
+                                                           : 0;
 }
 
 int group_try_delete_explained(struct admin *a, const char *name, int16_t *code, struct kstr *message) {
@@ -243,6 +243,19 @@ static int keep_committed(struct admin *a, struct group_view *g, struct kstr top
     return 0;
 }
 
+int group_keep_offsets(struct admin *a, struct group_view *g,
+                       const struct offset_fetch_response_offset_fetch_response_group *r) {
+    int err = 0;
+    for (int32_t t = 0; t < r->topics_n && !err; t++)
+        for (int32_t i = 0; i < r->topics[t].partitions_n && !err; i++) {
+            const struct offset_fetch_response_offset_fetch_response_partitions *p =
+                &r->topics[t].partitions[i];
+            err = keep_committed(a, g, r->topics[t].name, p->partition_index, p->committed_offset,
+                                 p->committed_leader_epoch, p->metadata);
+        }
+    return err;
+}
+
 static int keep_offsets(struct admin *a, struct group_view *g, const struct offset_fetch_response *r) {
     int err = 0;
     for (int32_t t = 0; t < r->topics_n && !err; t++)
@@ -252,14 +265,7 @@ static int keep_offsets(struct admin *a, struct group_view *g, const struct offs
             err = keep_committed(a, g, r->topics[t].name, p->partition_index, p->committed_offset,
                                  p->committed_leader_epoch, p->metadata);
         }
-    for (int32_t t = 0; r->groups_n == 1 && t < r->groups[0].topics_n && !err; t++)
-        for (int32_t i = 0; i < r->groups[0].topics[t].partitions_n && !err; i++) {
-            const struct offset_fetch_response_offset_fetch_response_partitions *p =
-                &r->groups[0].topics[t].partitions[i];
-            err = keep_committed(a, g, r->groups[0].topics[t].name, p->partition_index, p->committed_offset,
-                                 p->committed_leader_epoch, p->metadata);
-        }
-    return err;
+    return err || r->groups_n != 1 ? err : group_keep_offsets(a, g, r->groups);
 }
 
 /* topics_n -1: all topics. */

@@ -3,7 +3,7 @@
 
 #include "api/streams_group_describe.h"
 #include "base/sort.h"
-#include "client/admin/groups/groups.h"
+#include "client/admin/groups/answers.h"
 #include "kafka/wire/kerr.h"
 
 static const struct group_describe_response_subtopology *subtopology(
@@ -51,8 +51,8 @@ static int32_t count(const struct group_describe_response_task_ids *ids, int32_t
     return tasks;
 }
 
-static int keep(struct admin *a, struct group_view *g,
-                const struct group_describe_response_described_group *r) {
+int group_keep_streams(struct admin *a, struct group_view *g,
+                       const struct group_describe_response_described_group *r) {
     int32_t tasks = 0;
     int err = 0;
     g->state = r->group_state;
@@ -92,5 +92,5 @@ int group_ask_streams(struct admin *a, const char *name, struct group_view *g, b
     *other = code == KERR_GROUP_ID_NOT_FOUND || code == KERR_UNSUPPORTED_VERSION;
     if (*other) return 0;
     if (code) return admin_reject(a, name, code, r.groups[0].error_message);
-    return keep(a, g, &r.groups[0]) ? admin_fail(a, "%s: the group is too large", name) : 0;
+    return group_keep_streams(a, g, &r.groups[0]) ? admin_fail(a, "%s: the group is too large", name) : 0;
 }

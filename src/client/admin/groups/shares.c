@@ -1,6 +1,7 @@
 #include "client/admin/groups/shares.h"
 
 #include "base/err.h"
+#include "client/admin/groups/answers.h"
 #include "client/admin/send.h"
 #include "kafka/wire/kerr.h"
 
@@ -24,20 +25,15 @@ int64_t share_position(const SHARE_DESCRIBED_PARTITION *partition) {
     return partition->start_offset < 0 ? partition->begun_at : partition->start_offset;
 }
 
-static int ask_starts(struct admin *a, struct group_view *g, bool wants_beginnings) {
-    struct describe_share_group_offsets_response r;
-    int status = admin_done(a, share_ask_offsets(a, g->name.s, &r));
-    if (status) return status;
-    if (r.groups_n != 1)
-        return admin_fail(a, "%s: the broker's response does not include the group", g->name.s);
-    if (r.groups->error_code)
-        return admin_reject(a, g->name.s, r.groups->error_code, r.groups->error_message);
-    for (int32_t t = 0; t < r.groups->topics_n; t++) {
-        const DESCRIBED_TOPIC *topic = &r.groups->topics[t];
+int share_keep_starts(
+    struct admin *a, struct group_view *g, bool wants_beginnings,
+    const struct describe_share_group_offsets_response_describe_share_group_offsets_response_group *r) {
+    for (int32_t t = 0; t < r->topics_n; t++) {
+        const DESCRIBED_TOPIC *topic = &r->topics[t];
         for (int32_t i = 0; i < topic->partitions_n; i++) {
             struct group_partition *p =
                 group_partition(a, g, topic->topic_name, topic->partitions[i].partition_index);
-            if (!p) return admin_fail(a, "%s: the group is too large", g->name.s);
+            if (!p) return OE_LIMIT;
             if (topic->partitions[i].error_code) {
                 g->start_error = topic->partitions[i].error_code;
                 continue;
@@ -47,6 +43,19 @@ static int ask_starts(struct admin *a, struct group_view *g, bool wants_beginnin
             p->unacknowledged = topic->partitions[i].lag;
         }
     }
+    return 0;
+}
+
+static int ask_starts(struct admin *a, struct group_view *g, bool wants_beginnings) {
+    struct describe_share_group_offsets_response r;
+    int status = admin_done(a, share_ask_offsets(a, g->name.s, &r));
+    if (status) return status;
+    if (r.groups_n != 1)
+        return admin_fail(a, "%s: the broker's response does not include the group", g->name.s);
+    if (r.groups->error_code)
+        return admin_reject(a, g->name.s, r.groups->error_code, r.groups->error_message);
+    if (share_keep_starts(a, g, wants_beginnings, r.groups))
+        return admin_fail(a, "%s: the group is too large", g->name.s);
     return 0;
 }
 

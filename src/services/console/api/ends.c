@@ -1,18 +1,15 @@
 /* What follows from the end offsets of partitions, which any Kafka cluster reports: how many records were
  * written to each topic, and how far the groups are behind. */
 
-#include "api/list_groups.h"
 #include "base/io/clock.h"
 #include "base/sort.h"
-#include "client/admin/groups/groups.h"
-#include "client/admin/groups/shares.h"
+#include "client/admin/groups/batch.h"
 #include "kafka/security/own_names.h"
 #include "services/console/routes.h"
 #include "services/rest/v3/v3.h"
 
 enum {
     GROUPS_MS = 10000,
-    GROUP_MEMORY = 256 << 20,
     /* A broker opens a log to tell its end. A page that polls must not make it open all logs of a huge
      * cluster. */
     PARTITIONS_MAX = 50000,
@@ -63,14 +60,12 @@ void api_written(struct web_request *q) {
 
 /* A group that has committed offsets of these partitions. */
 static void add_group(struct web_request *q, const struct list_groups_response_listed_group *l,
-                      const struct ends *e) {
-    struct group_view g = {.name = kstr_of(admin_cstr(&q->admin, l->group_id))};
+                      const struct group_view *g, const struct ends *e) {
     int64_t lag = 0;
     int32_t read = 0, unknown = 0;
-    if ((kstr_is(l->group_type, "share") ? share_ask_starts : group_ask_committed)(&q->admin, &g)) return;
 
-    for (int32_t i = 0; i < g.partitions_n; i++) {
-        const struct group_partition *p = &g.partitions[i];
+    for (int32_t i = 0; i < g->partitions_n; i++) {
+        const struct group_partition *p = &g->partitions[i];
         const struct offset_at *end = sorted_find_two(e->v, e->n, topic, p->topic, partition, p->partition);
         if (!end || p->committed < 0) continue;
 
@@ -108,25 +103,33 @@ static bool ask_starts(struct web_request *q, struct ends *e) {
     return !offsets_try(&q->admin, e->starts, e->n);
 }
 
-/* {"groups":[…],"left":how many there was no time for} */
+struct groups_answer {
+    struct web_request *q;
+    struct ends ends;
+    int64_t until_ms; /* monotonic */
+};
+
+static bool visit_group(void *context, const struct group_visit *visit) {
+    struct groups_answer *answer = context;
+    if (!visit->status) add_group(answer->q, visit->listed, &visit->view, &answer->ends);
+    return answer->q->status == 200 && clock_mono_ms() < answer->until_ms;
+}
+
+/* {"groups":[…],"left":how many there was no time for}. Groups with members come first. */
 static void answer_groups(struct web_request *q, struct kstr topic) {
-    struct list_groups_response_listed_group *v;
-    struct ends e;
-    int64_t until = clock_mono_ms() + GROUPS_MS;
-    int32_t n, i = 0;
-    if (!ask_ends(q, topic, &e) || group_ask_list(&q->admin, &v, &n) || (n && !ask_starts(q, &e))) return;
+    struct groups_answer answer = {q, .until_ms = clock_mono_ms() + GROUPS_MS};
+    struct list_groups_response_listed_group *groups;
+    int32_t n;
+    if (!ask_ends(q, topic, &answer.ends) || group_ask_list(&q->admin, &groups, &n)) return;
+    if (n && !ask_starts(q, &answer.ends)) return;
+    groups_put_members_first(groups, n);
+
     json_open(&q->json, '{');
     json_open_member(&q->json, "groups", '[');
-    for (; i < n && q->status == 200 && clock_mono_ms() < until; i++) {
-        struct arena kept = q->admin.arena; /* a group's offsets are gone before the next one's come */
-        arena_init(&q->admin.arena, GROUP_MEMORY);
-        add_group(q, &v[i], &e);
-        arena_free(&q->admin.arena);
-        q->admin.arena = kept;
-    }
+    int32_t left = groups_walk(&q->admin, groups, n, GROUP_OFFSETS, visit_group, &answer);
     if (q->status != 200) return;
     json_close(&q->json, ']');
-    json_int(&q->json, "left", n - i);
+    json_int(&q->json, "left", left);
     json_close(&q->json, '}');
 }
 

@@ -1,6 +1,5 @@
 /* Consumer groups: who is in them, what they read, and how far behind they are. */
-#include "api/list_groups.h"
-#include "client/admin/groups/groups.h"
+#include "client/admin/groups/batch.h"
 #include "services/rest/routes.h"
 #include "services/rest/v2/peers.h"
 #include "services/rest/v3/v3.h"
@@ -23,7 +22,8 @@ static const char *state_name(struct web_request *q, struct kstr state) {
     return text && *text ? text : "UNKNOWN";
 }
 
-static void add_group(struct web_request *q, struct kstr id, const struct group_view *g) {
+static void add_group(struct web_request *q, struct kstr id, const struct group_view *g,
+                      int32_t coordinator) {
     const char *path = path_of(q, g->name);
     v3_open(q, "KafkaConsumerGroup", id, path, v3_path(q, "consumer-group=%R", &g->name));
     json_str(&q->json, "consumer_group_id", g->name);
@@ -32,7 +32,6 @@ static void add_group(struct web_request *q, struct kstr id, const struct group_
     json_text(&q->json, "state", state_name(q, g->state));
     json_text(&q->json, "type", state_name(q, g->type));
     json_bool(&q->json, "is_mixed_consumer_group", false);
-    const int32_t coordinator = client_coordinator(q->admin.client);
     if (coordinator >= 0) v3_related(q, "coordinator", id, v3_path(q, "brokers/%d", coordinator));
     v3_related(q, "consumers", id, v3_path(q, "%s/consumers", path));
     v3_related(q, "lag_summary", id, v3_path(q, "%s/lag-summary", path));
@@ -47,28 +46,36 @@ static bool find(struct web_request *q, struct kstr *id, struct group_view *g) {
     return !missing;
 }
 
+struct groups_answer {
+    struct web_request *q;
+    struct kstr cluster_id;
+};
+
+static bool visit_group(void *context, const struct group_visit *visit) {
+    const struct groups_answer *answer = context;
+    if (!visit->status) add_group(answer->q, answer->cluster_id, &visit->view, visit->coordinator);
+    return answer->q->status == 200;
+}
+
 void v3_groups(struct web_request *q) {
-    struct group_view g;
-    struct kstr id;
+    struct groups_answer answer = {q};
     listed *v;
-    int32_t n;
-    bool missing;
-    if (!v3_cluster(q, &id) || group_ask_list(&q->admin, &v, &n)) return;
-    v3_open_list(q, "KafkaConsumerGroupList", id, "consumer-groups");
-    for (int32_t i = 0; i < n && q->status == 200; i++) {
-        if (kstr_is(v[i].group_type, "share") || kstr_is(v[i].group_type, "streams") ||
-            kstr_is(v[i].group_id, WEB_PEERS_GROUP))
-            continue;
-        if (!group_ask(&q->admin, admin_cstr(&q->admin, v[i].group_id), &g, &missing) && !missing)
-            add_group(q, id, &g);
-    }
+    int32_t n, kept = 0;
+    if (!v3_cluster(q, &answer.cluster_id) || group_ask_list(&q->admin, &v, &n)) return;
+    for (int32_t i = 0; i < n; i++)
+        if (!kstr_is(v[i].group_type, "share") && !kstr_is(v[i].group_type, "streams") &&
+            !kstr_is(v[i].group_id, WEB_PEERS_GROUP))
+            v[kept++] = v[i];
+
+    v3_open_list(q, "KafkaConsumerGroupList", answer.cluster_id, "consumer-groups");
+    groups_walk(&q->admin, v, kept, GROUP_MEMBERS, visit_group, &answer);
     if (q->status == 200) v3_close_list(q);
 }
 
 void v3_one_group(struct web_request *q) {
     struct group_view g;
     struct kstr id;
-    if (find(q, &id, &g)) add_group(q, id, &g);
+    if (find(q, &id, &g)) add_group(q, id, &g, client_coordinator(q->admin.client));
 }
 
 /* ---- members ---- */

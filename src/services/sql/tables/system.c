@@ -4,10 +4,9 @@
 
 #include <stdlib.h>
 
-#include "api/list_groups.h"
 #include "base/mem.h"
 #include "client/admin/configs.h"
-#include "client/admin/groups/shares.h"
+#include "client/admin/groups/batch.h"
 #include "kafka/wire/kerr.h"
 #include "services/sql/tables/bytes.h"
 
@@ -79,43 +78,39 @@ static bool is_wanted(struct system_scan *scan, struct kstr name) {
 
 typedef void group_adder(struct system_scan *scan, const struct group_view *group);
 
-/* A group that has gone, or that the user may list but not describe, has no rows. */
-static int add_group(struct system_scan *scan, struct kstr name, group_adder *add, struct sql_error *error) {
-    struct admin *admin = &scan->pooled->admin;
-    struct group_view group;
-    bool is_missing;
+struct groups_scan {
+    struct system_scan *scan;
+    group_adder *add;
+    struct sql_error *error;
+    int err;
+};
 
-    int status = group_ask(admin, admin_cstr(admin, name), &group, &is_missing);
-    if (!status && is_missing) return 0;
-    if (!status)
-        status = kstr_is(group.type, "share") ? share_ask_starts(admin, &group)
-                                              : group_ask_committed(admin, &group);
-    if (!status) status = group_ask_ends(admin, &group);
-
-    if (!status) {
-        add(scan, &group);
-        return 0;
+/* A group that the user may list but not describe has no rows. */
+static bool visit_group(void *context, const struct group_visit *visit) {
+    struct groups_scan *groups = context;
+    struct system_scan *scan = groups->scan;
+    if (visit->status) {
+        sql_fail_client(scan->pooled, groups->error);
+        if (strcmp(groups->error->state, "42501") != 0) groups->err = OE_INVALID;
+    } else {
+        groups->add(scan, &visit->view);
     }
-    sql_fail_client(scan->pooled, error);
-    return strcmp(error->state, "42501") ? OE_INVALID : 0;
+
+    if (!groups->err) groups->err = sql_check_cancelled(scan->request->context->is_cancelled, groups->error);
+    return !groups->err;
 }
 
 static int add_groups(struct system_scan *scan, group_adder *add, struct sql_error *error) {
-    struct list_groups_response_listed_group *groups;
-    int32_t n;
-    if (group_ask_list(&scan->pooled->admin, &groups, &n)) return sql_fail_client(scan->pooled, error);
+    struct admin *admin = &scan->pooled->admin;
+    struct list_groups_response_listed_group *listed;
+    int32_t n, wanted = 0;
+    if (group_ask_list(admin, &listed, &n)) return sql_fail_client(scan->pooled, error);
+    for (int32_t i = 0; i < n; i++)
+        if (is_wanted(scan, listed[i].group_id)) listed[wanted++] = listed[i];
 
-    /* The list must outlive the answers about each group, which are freed one by one. */
-    struct arena list = scan->pooled->admin.arena;
-    arena_init(&scan->pooled->admin.arena, list.limit);
-    int err = 0;
-    for (int32_t i = 0; i < n && !err; i++) {
-        if (is_wanted(scan, groups[i].group_id)) err = add_group(scan, groups[i].group_id, add, error);
-        if (!err) err = sql_check_cancelled(scan->request->context->is_cancelled, error);
-        arena_reset(&scan->pooled->admin.arena);
-    }
-    arena_free(&list);
-    return err;
+    struct groups_scan groups = {scan, add, error};
+    groups_walk(admin, listed, wanted, GROUP_MEMBERS | GROUP_OFFSETS | GROUP_ENDS, visit_group, &groups);
+    return groups.err;
 }
 
 static const struct sql_column group_columns[] = {
