@@ -111,6 +111,15 @@ bool book_silences(const struct book *b, const struct alert *a, int64_t wall_ms)
     return a->blamed.n > 0 && !a->blamed.is_partial;
 }
 
+static bool is_silenced_by(const void *book, const struct alert *a, int64_t wall_ms) {
+    return book_silences(book, a, wall_ms);
+}
+
+void book_advise_judge(const struct book *b, struct judge *judge) {
+    judge->is_silenced = is_silenced_by;
+    judge->silences = b;
+}
+
 bool book_accepts(const struct book *b, const struct alert *a, int64_t wall_ms) {
     if (a->rule != rule_find("UncleanElection")) return false;
 

@@ -17,7 +17,7 @@
 #include "base/vec.h"
 #include "client/state/log.h"
 #include "services/alerts/web_reports.h"
-#include "services/health/rules/former_rules.h"
+#include "services/health/rules/judge.h"
 #include "services/health/survey/seen.h"
 
 enum { SILENCES_MAX = 1000, RECORD_TREE_MAX = 64 << 20 /* bytes, for json_of_record */ };
@@ -49,6 +49,8 @@ void book_follow_probe(struct book *b, const struct probe_result *probe);
 /* Does a silence cover the alert, or is each node that it blames silenced? A broker's maintenance silences
  * only what reports its absence, and not what clients suffer from that. */
 bool book_silences(const struct book *b, const struct alert *a, int64_t wall_ms);
+/* Lets the judge ask the book which findings are silenced. The judge borrows it. */
+void book_advise_judge(const struct book *b, struct judge *judge);
 /* Has an operator accepted the unclean election that the alert reports? Nothing can undo one, so a silence
  * that names both its rule and a topic says that. A wider one, as for maintenance, does not. */
 bool book_accepts(const struct book *b, const struct alert *a, int64_t wall_ms);

@@ -82,6 +82,7 @@ int watch_open(const struct web_cluster *c, const struct config_layer *all, bool
 
     judge_init(&w->judge, clock_entropy());
     book_init(&w->book, clock_entropy());
+    book_advise_judge(&w->book, &w->judge);
     w->judge.changed = on_alert_changed;
     w->judge.ctx = w;
     w->is_separate = !supervised;

@@ -53,6 +53,7 @@ static void start_web(int i) {
     webs[i] = (struct web){.runs = true, .survey_ms = w.now + i * 10 * SECOND};
     judge_init(&webs[i].judge, 1);
     book_init(&webs[i].book, 2);
+    book_advise_judge(&webs[i].book, &webs[i].judge);
     ledger_init(&webs[i].ledger, "receiver", id, 3);
 }
 
@@ -457,6 +458,52 @@ static void test_a_storm_is_bounded(void **state) {
     assert_int_equal(webs[0].ledger.notes.count, 0);
 }
 
+/* Its consumers ran for ten minutes, and left an hour ago. */
+static struct seen_reader gone_reader(const char *group, bool timed_out) {
+    return (struct seen_reader){group,
+                                "orders",
+                                .empty = true,
+                                .lag = 5,
+                                .lag_ms = HOUR,
+                                .cause = "its last member left",
+                                .verdict = CAUSE_GONE,
+                                .facts = {.awake_ms = HOUR + 10 * MINUTE,
+                                          .left_ms = HOUR,
+                                          .timed_out = timed_out,
+                                          .stall_threshold_ms = MINUTE}};
+}
+
+static void test_ended_jobs_leave_room_for_an_outage(void **state) {
+    enum { JOBS = ALERTS_OF_A_RULE + 50 };
+    static struct seen_reader readers[JOBS + 1];
+    for (int i = 0; i < JOBS; i++) readers[i] = gone_reader(arena_printf(&w.arena, "job-%d", i), false);
+    w.survey.readers = readers;
+    w.survey.readers_n = JOBS;
+    AFTER(10 * MINUTE, "");
+
+    readers[w.survey.readers_n++] = gone_reader("billing", true);
+    AFTER(2 * MINUTE, "+GroupGone ");
+    w.survey.readers_n--;
+    AFTER(2 * MINUTE, "-GroupGone ");
+
+    /* Once their excuse has ended, they have only the usual room. */
+    for (int i = 0; i < JOBS; i++) readers[i].facts.timed_out = true;
+    pass(10 * MINUTE);
+    assert_int_equal(w.told.len, (ALERTS_OF_A_RULE + 1) * strlen("+GroupGone "));
+}
+
+static void test_silenced_alerts_leave_room_for_others(void **state) {
+    silence("all", (struct subject){.labels[LABEL_TOPIC] = "test-*"}, "forever");
+    pass(SECOND);
+    for (int i = 0; i < TOPICS; i++)
+        w.topics[i] = (struct seen_topic){arena_printf(&w.arena, "test-%d", i), .offline = 1};
+    w.survey.topics_n = TOPICS;
+    AFTER(10 * MINUTE, "");
+
+    w.topics[TOPICS - 1].name = "orders";
+    AFTER(2 * MINUTE, "+PartitionOffline ");
+}
+
 /* ---- several web processes ---- */
 
 static int holder(void) {
@@ -705,6 +752,8 @@ int main(void) {
         TEST(test_a_topic_that_falls_silent),
         TEST(test_what_cannot_be_seen_stays),
         TEST(test_a_storm_is_bounded),
+        TEST(test_ended_jobs_leave_room_for_an_outage),
+        TEST(test_silenced_alerts_leave_room_for_others),
         TEST(test_three_web_processes_tell_once),
         TEST(test_a_new_web_process_has_no_history_yet),
         TEST(test_nothing_is_lost),

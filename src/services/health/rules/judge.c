@@ -56,6 +56,7 @@ static void forget(struct hashmap *pasts, uint32_t evaluation, uint32_t kept) {
 
 static void drop(struct judge *j, struct judged *a) {
     hashmap_del(&j->rules[a->alert.rule].alerts, a->alert.id, ALERT_ID);
+    j->rules[a->alert.rule].quiet_n -= a->is_quiet;
     if (a->firing && j->changed) j->changed(j->ctx, &a->alert, false);
     alert_free(&a->alert);
     free(a);
@@ -204,6 +205,23 @@ static size_t room_for(const struct judge *j, const struct subject *s) {
     return ALERTS_OF_A_RULE;
 }
 
+static bool has_room(const struct evaluation *e, const struct subject *s, bool is_quiet) {
+    const struct rule_state *r = &e->judge->rules[e->rule];
+    ASSERT(r->quiet_n <= r->alerts.count);
+    return (is_quiet ? r->quiet_n : r->alerts.count - r->quiet_n) < room_for(e->judge, s);
+}
+
+static bool is_silenced(const struct evaluation *e, const struct alert *finding) {
+    const struct judge *j = e->judge;
+    return j->is_silenced && j->is_silenced(j->silences, finding, e->now.wall_ms);
+}
+
+static void leave_out(struct left_out *left_out, const struct node_set *blamed) {
+    left_out->n++;
+    node_set_add_all(&left_out->blamed, blamed->ids, blamed->n);
+    left_out->blamed.is_partial |= blamed->is_partial || !blamed->n;
+}
+
 void evaluation_blame(struct evaluation *e, const struct node_set *nodes) { e->blamed = *nodes; }
 
 void evaluation_excuse(struct evaluation *e) {
@@ -238,10 +256,15 @@ void evaluation_fire(struct evaluation *e, const struct subject *s, const char *
 
     int last = LABELS - 1;
     while (last >= 0 && !s->labels[last]) last--;
-    if (!a && last >= 0 && r->alerts.count >= room_for(e->judge, s)) {
-        e->left_out++;
-        node_set_add_all(&e->left_out_blamed, blamed.ids, blamed.n);
-        e->left_out_blamed.is_partial |= blamed.is_partial || !blamed.n;
+    bool is_quiet =
+        delay_ms == DELAY_ENDLESS ||
+        is_silenced(e, &(struct alert){.rule = e->rule, .subject = *s, .blamed = blamed, .former = former});
+
+    /* An alert that fires keeps its place, or its receivers would hear that it is over. */
+    bool needs_room = !a || (!a->firing && a->is_quiet != is_quiet);
+    if (needs_room && last >= 0 && !has_room(e, s, is_quiet)) {
+        if (a) drop(e->judge, a);
+        leave_out(is_quiet ? &e->quiet_left_out : &e->left_out, &blamed);
         mark_blind(e, (enum label)last, s->labels[last], 0); /* a peer may have found room for it */
         return;
     }
@@ -261,6 +284,8 @@ void evaluation_fire(struct evaluation *e, const struct subject *s, const char *
     if (former_rule_of(e->rule) && a->delay_ms == DELAY_ENDLESS && delay_ms != DELAY_ENDLESS)
         a->since_ms = e->now.mono_ms;
 
+    r->quiet_n = r->quiet_n - a->is_quiet + is_quiet;
+    a->is_quiet = is_quiet;
     a->alert.former = former;
     a->alert.blamed = blamed;
     a->alert.severity = severity;
@@ -297,16 +322,32 @@ static void clear_the_rest(struct evaluation *ev) {
     r->whole_ms[0] = ev->now.mono_ms;
 }
 
+/* Quiet findings are counted too, but alone they are only advice, which does not keep the alert firing. */
+static void count_left_out(struct evaluation *e) {
+    const struct subject cluster = {0};
+    bool is_quiet = !e->left_out.n;
+    const struct left_out *counted = is_quiet ? &e->quiet_left_out : &e->left_out;
+    if (!counted->n || (is_quiet && evaluation_is_firing(e, &cluster))) return;
+
+    const char *cause = make_text(e, "a rule names at most %d subjects", ALERTS_OF_A_RULE);
+    if (is_quiet) {
+        evaluation_excuse(e);
+        cause = make_text(e, "%s that are silenced or may be intended", cause);
+    } else if (e->quiet_left_out.n) {
+        cause = make_text(e, "%s; another %d are silenced or may be intended", cause, e->quiet_left_out.n);
+    }
+
+    evaluation_blame(e, &counted->blamed);
+    evaluation_fire(e, &cluster, make_text(e, "%s holds for %d more", alert_rules[e->rule].name, counted->n),
+                    cause, NULL);
+}
+
 static void run_rule(struct evaluation *e) {
     struct rule_state *r = &e->judge->rules[e->rule];
     if (!r->evaluations++) r->first_ms = e->now.mono_ms;
     arena_init(&e->texts, SIZE_MAX);
     alert_rules[e->rule].check(e);
-    evaluation_blame(e, &e->left_out_blamed);
-    if (e->left_out)
-        evaluation_fire(e, &(struct subject){0},
-                        make_text(e, "%s holds for %d more", alert_rules[e->rule].name, e->left_out),
-                        make_text(e, "a rule names at most %d subjects", ALERTS_OF_A_RULE), NULL);
+    count_left_out(e);
     set_blindness(r, e->is_blind, e->why_blind);
     arena_free(&e->texts);
     forget(&r->blind, r->evaluations, 1);

@@ -17,14 +17,15 @@
 #include "services/health/rules/former_rules.h"
 #include "services/health/survey/seen.h"
 
-/* A rule has at most this many alerts, and one more that counts the rest. */
+/* A rule names at most this many subjects, and has one more alert that counts the rest. Findings that are
+ * excused or silenced notify nobody. They are `quiet`, and have as much room of their own. */
 enum { ALERTS_OF_A_RULE = 100 };
 
 #define DELAY_ENDLESS (INT64_MAX / 2)
 
 struct judged {
     struct alert alert;
-    bool firing;
+    bool firing, is_quiet;
     int64_t since_ms, found_ms, doubted_ms; /* monotonic: the first evaluation, the last one; judge_doubt */
     int64_t delay_ms;                       /* after since_ms, until it fires; DELAY_ENDLESS: not as it is */
     uint32_t evaluation;                    /* the last one that found or missed it */
@@ -33,6 +34,7 @@ struct judged {
 
 struct rule_state {
     struct hashmap alerts; /* id → struct judged */
+    size_t quiet_n;        /* how many of them are quiet */
     struct hashmap pasts;  /* what the rule remembers of each subject */
     struct hashmap blind;  /* the labels to which the last evaluation was blind */
     bool is_blind;         /* the last evaluation was blind to everything */
@@ -54,6 +56,9 @@ struct judge {
     /* Called when an alert begins or ceases to fire; may be NULL. */
     void (*changed)(void *ctx, const struct alert *a, bool fires);
     void *ctx;
+    /* May be NULL. The alert has no texts. */
+    bool (*is_silenced)(const void *silences, const struct alert *a, int64_t wall_ms);
+    const void *silences;
     struct rule_state rules[RULES];
 
     bool precedes_restart;        /* the owner is about to stop a node */
@@ -103,6 +108,12 @@ bool judge_has_cleared(const struct judge *j, const struct alert *a);
 
 /* ---- for the rules' functions ---- */
 
+/* The findings for which a rule had no room. */
+struct left_out {
+    int n;
+    struct node_set blamed;
+};
+
 struct evaluation {
     const struct probe_result *probe; /* by the rule's source */
     const struct survey *survey;
@@ -120,8 +131,8 @@ struct evaluation {
     /* the judge's own */
     struct judge *judge;
     int rule;
-    int left_out;
-    struct node_set blamed, left_out_blamed;
+    struct left_out left_out, quiet_left_out;
+    struct node_set blamed;
     struct arena texts;
 };
 
