@@ -128,25 +128,38 @@ void *watch_run_probes(void *arg) {
 
 /* ---- the survey ---- */
 
-/* The groups that the rules ask for, and those that have an alert. */
+typedef VEC(const char *) group_names;
+
+static void add_alert_group(group_names *names, struct admin *a, const struct alert *alert) {
+    const char *group = alert->subject.labels[LABEL_GROUP];
+    if (group) vec_push(names, admin_cstr(a, kstr_of(group)));
+}
+
+/* Those of other web processes count too: an alert about a group that is not judged would seem to be over. */
+static group_names list_groups_with_alerts(const struct watch *w, struct admin *a) {
+    group_names names = {0};
+    struct judge_cursor cursor = {0};
+    for (const struct judged *found; (found = judge_next(&w->judge, &cursor));)
+        add_alert_group(&names, a, &found->alert);
+
+    for (int i = 0; i < w->senders_n; i++)
+        hashmap_each (const struct note, note, &w->senders[i].ledger.notes)
+            if (!note->ends_ms) add_alert_group(&names, a, &note->alert);
+    for (int i = 0; i < w->history.entries.n; i++)
+        if (!w->history.entries.at[i].ends_ms) add_alert_group(&names, a, &w->history.entries.at[i].alert);
+    return names;
+}
+
+/* The groups that the rules ask for, and those that have an alert. The caller frees `also`. */
 static struct group_choice choose_groups(const struct watch *w, struct admin *a) {
-    struct group_choice choice = {0};
+    group_names with_alerts = list_groups_with_alerts(w, a);
+    struct group_choice choice = {.also = with_alerts.at,
+                                  .also_n = with_alerts.n,
+                                  .brief_run_ms = w->judge.values[rule_find("GroupGone")].threshold * 1000};
     for (int i = 0; i < RULES; i++) {
         if (!(alert_rules[i].flags & RULE_GROUPS) || w->judge.values[i].disabled) continue;
         choice.any = true;
         choice.all |= w->judge.values[i].all;
-    }
-
-    struct judge_cursor cursor = {0};
-    size_t alerts_n = 0;
-    while (judge_next(&w->judge, &cursor)) alerts_n++;
-    choice.also = arena_calloc(&a->arena, alerts_n + 1, sizeof *choice.also);
-    if (!choice.also) return choice;
-
-    cursor = (struct judge_cursor){0};
-    for (const struct judged *j; (j = judge_next(&w->judge, &cursor));) {
-        const char *group = j->alert.subject.labels[LABEL_GROUP];
-        if (group) choice.also[choice.also_n++] = admin_cstr(a, kstr_of(group));
     }
     return choice;
 }
@@ -180,6 +193,7 @@ static void survey_once(struct watch *w, struct surveyor *surveyor, struct watch
     struct survey seen;
     mutex_unlock(&w->lock);
     int status = survey_take(surveyor, a, &probe, &choice, &seen);
+    free(choice.also);
     mutex_lock(&w->lock);
 
     /* A failure or a notice is logged only when it is new. */

@@ -237,7 +237,8 @@ static const char *apply_rules(struct inspection *in, struct judge *judge, const
     struct moment now = {clock_mono_ms(), clock_wall_ms()};
     struct group_choice groups = {.any = !in->skips_groups,
                                   .also = &in->focus.labels[LABEL_GROUP],
-                                  .also_n = in->focus.labels[LABEL_GROUP] != NULL};
+                                  .also_n = in->focus.labels[LABEL_GROUP] != NULL,
+                                  .is_about_also = in->focus.labels[LABEL_GROUP] != NULL};
 
     judge->focus = in->focus;
     for (int i = 0; i < RULES; i++) {
@@ -245,6 +246,7 @@ static const char *apply_rules(struct inspection *in, struct judge *judge, const
         judge->values[i] = is_fixed ? alert_rules[i].standard : book->values[i];
         groups.all |= (alert_rules[i].flags & RULE_GROUPS) && judge->values[i].all;
     }
+    groups.brief_run_ms = judge->values[rule_find("GroupGone")].threshold * 1000;
 
     shorten_default_times(judge);
     judge->precedes_restart = in->wait != NULL;
@@ -267,6 +269,7 @@ static const char *judge_cluster(struct inspection *in) {
     struct judge judge;
     book_init(&memory.book, clock_entropy());
     judge_init(&judge, clock_entropy());
+    book_advise_judge(&memory.book, &judge);
 
     if (in->probe.reached && !recall_from_watch(in, &memory)) recall_from_topic(in, &memory);
     book_follow_probe(&memory.book, &in->probe);

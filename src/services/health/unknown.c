@@ -147,10 +147,12 @@ static const char *name_subjects(const struct inspection *in, const struct judge
 static const char *why_blind(const struct inspection *in, const struct judge *judge, int rule) {
     if (judge->rules[rule].why_blind) return admin_cstr(in->admin, kstr_of(judge->rules[rule].why_blind));
 
+    if ((alert_rules[rule].flags & RULE_GROUPS) && in->survey.skipped_groups)
+        return arena_printf(&in->admin->arena,
+                            "there was no time for %d of them; `ottla why group` checks them all",
+                            in->survey.skipped_groups);
     if (alert_rules[rule].flags & RULE_GROUPS)
-        return in->survey.skipped_groups
-                   ? "there was no time for all groups; `ottla why group` checks them all"
-                   : "a coordinator or a leader did not answer, or denied the request";
+        return "a coordinator or a leader did not answer, or denied the request";
     if (in->surveyor.is_denied) return "that needs Describe on the cluster";
     return "a node did not answer, denied the request, or does not support it";
 }
@@ -176,7 +178,7 @@ static int find_gaps(const struct inspection *in, const struct judge *judge, str
         const char *subjects = name_subjects(in, judge, &offline, rule);
         if (!subjects) continue;
 
-        const char *why = why_blind(in, judge, rule);
+        const char *why = why_blind(in, judge, rule) ?: "there is not enough memory";
         struct gap *gap = gaps;
         while (gap < gaps + n && (strcmp(gap->subjects, subjects) != 0 || strcmp(gap->why, why) != 0)) gap++;
         if (gap == gaps + n) gaps[n++] = (struct gap){subjects, why};

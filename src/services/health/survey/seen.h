@@ -440,7 +440,7 @@ struct survey {
     struct seen_reader *readers;
     int brokers_n, directories_n, topics_n, readers_n;
     int skipped_groups;  /* there was no time to examine them */
-    bool has_all_groups; /* false: a coordinator has not answered */
+    bool has_all_groups; /* false: a coordinator has not answered, or dormant groups were left out */
     struct seen_invalid *invalid;
     int invalid_n;
     struct seen_damage *damage;

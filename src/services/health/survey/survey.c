@@ -54,6 +54,7 @@ struct taking {
 void surveyor_init(struct surveyor *s) {
     *s = (struct surveyor){0};
     hashmap_init(&s->topics, clock_entropy());
+    hashmap_init(&s->active_groups, clock_entropy());
 }
 
 static void forget_topics(struct surveyor *s, bool all) {
@@ -81,6 +82,7 @@ const char *surveyor_notice(const struct surveyor *s) {
 void surveyor_free(struct surveyor *s) {
     forget_topics(s, true);
     hashmap_free(&s->topics);
+    hashmap_free_with_values(&s->active_groups);
     vec_each (odd, &s->odd_settings) free(odd->text);
     vec_free(&s->odd_settings);
 }

@@ -35,7 +35,8 @@ struct odd_settings {
 };
 
 struct surveyor {
-    struct hashmap topics; /* name → struct topic_past */
+    struct hashmap topics;        /* name → struct topic_past */
+    struct hashmap active_groups; /* by label; see survey_groups_dormant.c */
     uint32_t surveys;
     unsigned turns[3]; /* for each urgency, whose turn it is among the groups that are examined one by one */
     const atomic_bool *end; /* once it is set, the survey gives up; may be NULL */
@@ -57,6 +58,8 @@ struct group_choice {
     bool any, all;     /* all: those without members matter as much as the others */
     const char **also; /* these have alerts, and come first */
     int also_n;
+    bool is_about_also;   /* the caller asks about those alone, so dormant groups may be left out unnoticed */
+    int64_t brief_run_ms; /* consumers that leave in order after at most this time are not missed */
 };
 
 void surveyor_init(struct surveyor *s);

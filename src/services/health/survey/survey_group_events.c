@@ -71,20 +71,25 @@ static bool add_conflicts(struct group_survey *g, const struct describe_causes_r
     return true;
 }
 
-bool group_survey_ask_events(struct group_survey *g, int32_t node, const listed *groups, int32_t n) {
-    struct survey *out = g->out;
+bool group_survey_ask_events(struct group_survey *g, int32_t node, struct describe_causes_response *events) {
     struct describe_causes_request q;
-    struct describe_causes_response r;
     describe_causes_request_init(&q);
     q.chapters = 1 << EVENTS_GROUP | 1 << EVENTS_REFUSAL;
-    if (!survey_ask(g->s, g->a, node, API_DESCRIBE_CAUSES, 0, &q, &r)) return false;
+    if (survey_ask(g->s, g->a, node, API_DESCRIBE_CAUSES, 0, &q, events)) return true;
 
-    struct seen_reset *all = survey_extend(g->a, out->resets, out->resets_n, r.events_n, sizeof *all);
+    *events = (struct describe_causes_response){0};
+    return false;
+}
+
+bool group_survey_add_events(struct group_survey *g, const struct describe_causes_response *r,
+                             const listed *groups, int32_t n) {
+    struct survey *out = g->out;
+    struct seen_reset *all = survey_extend(g->a, out->resets, out->resets_n, r->events_n, sizeof *all);
     if (!all) return false;
     out->resets = all;
 
-    for (int32_t i = 0; i < r.events_n; i++) {
-        const event *e = &r.events[i];
+    for (int32_t i = 0; i < r->events_n; i++) {
+        const event *e = &r->events[i];
         const struct change *change = change_of(e);
         if (!change || !has_members(groups, n, e->resource)) continue;
 
@@ -92,8 +97,8 @@ bool group_survey_ask_events(struct group_survey *g, int32_t node, const listed 
             (struct seen_reset){.group = label_of_name(&g->a->arena, e->resource),
                                 .change = admin_cstr(g->a, e->text),
                                 .effect = change->effect,
-                                .ago_ms = r.now_ms - (change->is_removal ? resumed_ms(&r, e) : e->last_ms),
+                                .ago_ms = r->now_ms - (change->is_removal ? resumed_ms(r, e) : e->last_ms),
                                 .may_skip = change->is_removal};
     }
-    return add_conflicts(g, &r);
+    return add_conflicts(g, r);
 }

@@ -1,17 +1,23 @@
-/* Every partition of every group is judged in each survey. Groups are taken in batches: one request to their
- * coordinator, and one to each leader of their partitions. A batch has memory of its own, so only the
- * verdicts add up. */
+/* Every partition of every active group is judged in each survey (survey_groups_dormant.c). Groups are taken
+ * in batches: one request to their coordinator, and one to each leader of their partitions. A batch has
+ * memory of its own, so only the verdicts add up. */
 #include "services/health/survey/survey_groups.h"
 
 #include "api/describe_causes.h"
 #include "api/describe_share_group_offsets.h"
 #include "base/err.h"
+#include "base/io/clock.h"
 #include "client/diagnosis/events.h"
 #include "client/diagnosis/queue_words.h"
 #include "kafka/diagnosis/classify.h"
 #include "kafka/wire/kerr.h"
 
-enum { GROUPS_A_BATCH = 64 };
+enum {
+    GROUPS_A_BATCH = 64,
+    /* What a single survey spends on dormant groups, if there are many: */
+    DORMANT_MS = 5000,
+    DORMANT_READERS = 20000,
+};
 
 typedef struct list_groups_response_listed_group listed;
 typedef struct describe_share_group_offsets_response_describe_share_group_offsets_response_topic share_topic;
@@ -28,6 +34,19 @@ void group_survey_add(struct group_survey *g, struct seen_reader r) {
         g->cap = 2 * g->cap + 64;
     }
     out->readers[out->readers_n++] = r;
+}
+
+static void add_churn(struct group_survey *g, struct seen_churn churn) {
+    struct survey *out = g->out;
+    if (out->churns_n == g->churns_cap) {
+        struct seen_churn *more =
+            survey_extend(g->a, out->churns, g->churns_cap, g->churns_cap + 16, sizeof *more);
+        out->has_all_groups &= more != NULL;
+        if (!more) return;
+        out->churns = more;
+        g->churns_cap = 2 * g->churns_cap + 16;
+    }
+    out->churns[out->churns_n++] = churn;
 }
 
 /* ---- one group ---- */
@@ -142,17 +161,37 @@ static void add_readers(struct group_survey *g, const char *group, const struct 
 
 /* Apart from the readers, because such a group may never get as far as a partition. */
 static void add_rebalancing(struct group_survey *g, const char *group, const struct group_lag *lag) {
-    struct survey *out = g->out;
     bool hangs = lag_rebalance_hangs(&lag->facts, lag->partitions, lag->view.partitions_n);
     if (hangs || group_churns(&lag->facts))
-        out->churns[out->churns_n++] =
-            (struct seen_churn){group, lag_rebalance_sentence(g->a, lag), hangs,
-                                lag->facts.brief_runs > lag->facts.recent_rebalances};
+        add_churn(g, (struct seen_churn){group, lag_rebalance_sentence(g->a, lag), hangs,
+                                         lag->facts.brief_runs > lag->facts.recent_rebalances});
 }
 
 static void add_unknown(struct group_survey *g, const char *group) {
     group_survey_add(g, (struct seen_reader){group});
-    g->out->churns[g->out->churns_n++] = (struct seen_churn){group};
+    add_churn(g, (struct seen_churn){group});
+}
+
+static bool was_refused(struct group_survey *g, struct group_lag *lag) {
+    if (lag->facts.left_ms >= 0 && lag_may_have_obstacle(lag)) find_obstacle(g, lag);
+    return lag->obstacle != NULL;
+}
+
+static void add_group(struct group_survey *g, struct arena *scratch, struct group_lag *lag) {
+    const char *label = label_of_name(scratch, lag->view.name);
+    int16_t code = lag->progress->error_code;
+    if (code == KERR_GROUP_ID_NOT_FOUND) return;
+    if (!code) group_survey_note_activity(g, label, lag);
+    if (!code && g->drops_uneventful && group_survey_is_uneventful(g, label, lag) && !was_refused(g, lag))
+        return;
+
+    const char *group = label_of_name(&g->a->arena, lag->view.name);
+    if (code) {
+        add_unknown(g, group);
+    } else {
+        add_readers(g, group, lag);
+        add_rebalancing(g, group, lag);
+    }
 }
 
 /* ---- a batch ---- */
@@ -255,44 +294,81 @@ static bool judge_batch(struct group_survey *g, struct admin *batch, struct lead
     for (int32_t i = 0; i < n; i++)
         if (lacks_share_offsets(&lags[i]) && !ask_share_offsets(batch, query, node, &lags[i])) break;
 
-    for (int32_t i = 0; i < n; i++) {
-        const char *group = label_of_name(&g->a->arena, names[i]);
-        if (!r.progresses[i].error_code) {
-            add_readers(g, group, &lags[i]);
-            add_rebalancing(g, group, &lags[i]);
-        } else if (r.progresses[i].error_code != KERR_GROUP_ID_NOT_FOUND) {
-            add_unknown(g, group);
-        }
-    }
+    for (int32_t i = 0; i < n; i++) add_group(g, &batch->arena, &lags[i]);
     return true;
 }
 
 /* ---- all groups ---- */
 
-/* false: its groups are not known. */
-static bool ask_coordinator(struct group_survey *g, struct leader_query *query, int32_t node) {
-    struct list_groups_request q;
-    struct list_groups_response r;
-    int32_t n = 0, judged = 0;
-    list_groups_request_init(&q);
-    if (!survey_ask(g->s, g->a, node, API_LIST_GROUPS, 0, &q, &r) || r.error_code) return false;
-    for (int32_t i = 0; i < r.groups_n; i++)
-        if (r.groups[i].group_id.len > 0) r.groups[n++] = r.groups[i];
-
-    struct seen_churn *churns = survey_extend(g->a, g->out->churns, g->out->churns_n, n, sizeof *churns);
-    if (!churns) return false;
-    g->out->churns = churns;
-
+/* Returns whether the coordinator has reported the progress of any. May reorder the groups. */
+static bool judge_groups(struct group_survey *g, struct leader_query *query, int32_t node, listed *groups,
+                         int32_t n) {
+    int32_t judged = 0;
     for (bool tells = true; tells && judged < n;) {
         int32_t count = n - judged < GROUPS_A_BATCH ? n - judged : GROUPS_A_BATCH;
         struct admin batch = *g->a;
         arena_init(&batch.arena, g->a->arena.limit);
-        tells = judge_batch(g, &batch, query, node, r.groups + judged, count);
+        tells = judge_batch(g, &batch, query, node, groups + judged, count);
         arena_free(&batch.arena);
         if (tells) judged += count;
     }
-    if (judged < n) group_survey_ask_offsets(g, node, r.groups + judged, n - judged);
-    return !judged || group_survey_ask_events(g, node, r.groups, n);
+
+    if (judged < n) group_survey_ask_offsets(g, node, groups + judged, n - judged);
+    return judged > 0;
+}
+
+/* For a single survey, which has no later turn for those that it leaves out. */
+static void judge_within_budget(struct group_survey *g, struct leader_query *query, int32_t node,
+                                listed *dormant, int32_t n) {
+    int32_t judged = 0;
+    while (judged < n && g->dormant_ms < DORMANT_MS && g->dormant_readers < DORMANT_READERS) {
+        int32_t count = n - judged < GROUPS_A_BATCH ? n - judged : GROUPS_A_BATCH;
+        int64_t began_ms = clock_mono_ms();
+        int readers_before = g->out->readers_n;
+        judge_groups(g, query, node, dormant + judged, count);
+
+        judged += count;
+        g->dormant_ms += clock_mono_ms() - began_ms;
+        g->dormant_readers += g->out->readers_n - readers_before;
+    }
+
+    g->out->skipped_groups += n - judged;
+    g->out->has_all_groups &= judged == n;
+}
+
+static void judge_many_dormant(struct group_survey *g, struct leader_query *query, int32_t node,
+                               listed *dormant, int32_t n) {
+    if (g->choice->is_about_also) return;
+
+    g->drops_uneventful = true;
+    if (g->s->is_single)
+        judge_within_budget(g, query, node, dormant, n);
+    else
+        judge_groups(g, query, node, dormant, group_survey_keep_turn(g, dormant, n));
+    g->drops_uneventful = false;
+}
+
+/* false: its groups are not known. */
+static bool ask_coordinator(struct group_survey *g, struct leader_query *query, int32_t node) {
+    struct list_groups_request q;
+    struct list_groups_response r;
+    int32_t n = 0;
+    list_groups_request_init(&q);
+    if (!survey_ask(g->s, g->a, node, API_LIST_GROUPS, 0, &q, &r) || r.error_code) return false;
+    for (int32_t i = 0; i < r.groups_n; i++)
+        if (r.groups[i].group_id.len > 0) r.groups[n++] = r.groups[i];
+    if (!n) return true;
+
+    struct describe_causes_response events;
+    bool has_events = group_survey_ask_events(g, node, &events);
+    int32_t active = group_survey_put_active_first(g, r.groups, n, &events);
+    int32_t in_full = group_survey_are_many(g, n - active) ? active : n;
+
+    bool reports_progress = judge_groups(g, query, node, r.groups, in_full);
+    if (in_full < n) judge_many_dormant(g, query, node, r.groups + in_full, n - in_full);
+
+    /* Apache Kafka reports neither progress nor events. */
+    return has_events ? group_survey_add_events(g, &events, r.groups, in_full) : !reports_progress;
 }
 
 void survey_groups(struct surveyor *s, struct admin *a, const struct group_choice *choice,
@@ -300,6 +376,7 @@ void survey_groups(struct surveyor *s, struct admin *a, const struct group_choic
     struct group_survey g = {s, a, out, choice};
     struct leader_query query = {s};
 
+    group_survey_renew_active(&g);
     out->has_all_groups = true;
     for (int i = 0; i < out->topics_n; i++) /* a coordinator that is down lists no groups */
         if (!strcmp(out->topics[i].name, "__consumer_offsets") && out->topics[i].written < 0)
