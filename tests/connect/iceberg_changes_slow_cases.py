@@ -179,7 +179,12 @@ def keys_with_a_new_schema():
             equal(db.node.status("lake")["tasks"][0].get("trace"), None, "the warnings")
 
             db.node.restart("lake")
-            db.change("ALTER TABLE t ALTER id TYPE bigint; UPDATE t SET v = 'new'", 2)
+            db.change("ALTER TABLE t ALTER id TYPE bigint; UPDATE t SET v = 'new'; DELETE FROM t WHERE id = 3", 3)
+            db.check_equal("lake")
+            equal(db.node.status("lake")["tasks"][0].get("trace"), None, "the warnings after a wider key")
+
+            db.node.expect(200, "PUT", "/config", {"compatibility": "NONE"})
+            db.change("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, v); INSERT INTO t VALUES (1, 'z')", 1)
             db.node.wait_trace("lake", "have a new schema")
 
 

@@ -22,10 +22,11 @@ static inline bool connect_trace_is_wait(const char *trace) {
 struct connect_pipeline {
     /* No transformation changes, hides or renames a field. */
     bool keeps_fields;
-    bool keeps_keys;     /* the same for the fields of keys */
-    bool is_outbox;      /* each row is an event, which must not be sent twice */
-    bool keeps_schemas;  /* consumers get the names and parameters of the fields' schemas */
-    bool empties_arrays; /* a null array arrives as an empty one */
+    bool keeps_keys;          /* the same for the fields of keys */
+    bool is_outbox;           /* each row is an event, which must not be sent twice */
+    bool keeps_schemas;       /* consumers get the names and parameters of the fields' schemas */
+    bool has_registered_keys; /* key.converter is one of the schema registry */
+    bool empties_arrays;      /* a null array arrives as an empty one */
 
     /* As in struct connect_sink. */
     bool keeps_nulls, keeps_json_exact, needs_deletes, detects_json_schemas, has_columns;

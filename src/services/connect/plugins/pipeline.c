@@ -30,6 +30,12 @@ static bool keeps_schemas(const struct connect_conversion *values) {
     return has_class(converter, "JsonSchemaConverter");
 }
 
+static bool uses_registry(const struct connect_conversion *conversion) {
+    const struct connect_plugin *converter = &conversion->converter->plugin;
+    return has_class(converter, "AvroConverter") || has_class(converter, "ProtobufConverter") ||
+           has_class(converter, "JsonSchemaConverter");
+}
+
 struct connect_pipeline connect_pipeline_of(const struct connect_connector *connector) {
     const struct connect_conversion *values = &connector->conversions[CONVERTS_VALUES];
     const struct connect_sink *sink = connector->sink;
@@ -37,6 +43,7 @@ struct connect_pipeline connect_pipeline_of(const struct connect_connector *conn
         .keeps_fields = true,
         .keeps_keys = true,
         .keeps_schemas = keeps_schemas(values),
+        .has_registered_keys = uses_registry(&connector->conversions[CONVERTS_KEYS]),
         .empties_arrays = has_class(&values->converter->plugin, "ProtobufConverter"),
         .keeps_nulls = sink && sink->keeps_nulls,
         .keeps_json_exact = connector->sink && connector->sink->keeps_json_exact,

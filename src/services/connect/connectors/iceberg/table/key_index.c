@@ -1,6 +1,6 @@
 /* The index is two Parquet files with the columns
  *
- *     key          the record's
+ *     key          the identity of the record's key (key_identity.h)
  *     part, time   its partition, and its timestamp in microseconds
  *     file, pos    where its row is; both are null after a tombstone
  *
@@ -19,6 +19,7 @@
 #include "base/io/fs/file.h"
 #include "base/mem.h"
 #include "services/connect/connectors/iceberg/table/folders.h"
+#include "services/connect/connectors/iceberg/table/key_identity.h"
 #include "services/connect/connectors/iceberg/table/transfer.h"
 
 #define NO_KEYS                                                                                              \
@@ -140,10 +141,12 @@ static int copy_file_keys(const struct iceberg_table *table, const struct iceber
     int err = iceberg_download_file(table, file, &path, error);
     if (err) return err;
 
+    const char *keys = select_file_keys(workspace, path, number), *lines_path = NULL;
     *keys_path = iceberg_workspace_temporary_path(workspace);
-    err = iceberg_workspace_run(workspace, NULL, error, "COPY (%s) TO %s (FORMAT parquet)",
-                                select_file_keys(workspace, path, number),
-                                iceberg_workspace_quote(workspace, *keys_path));
+    err = key_identify_in_query(table->keys, workspace, &keys, &lines_path, error)
+              ?: iceberg_workspace_run(workspace, NULL, error, "COPY (%s) TO %s (FORMAT parquet)", keys,
+                                       iceberg_workspace_quote(workspace, *keys_path));
+    if (lines_path) fs_unlink(fs_real(), lines_path);
     fs_unlink(fs_real(), path);
     return err ? connect_fail(error, err, "Cannot read the keys in %s: %s", file->url, error->message) : 0;
 }
@@ -214,9 +217,14 @@ static int add_stored_tombstones(struct iceberg_key_index *index, const struct i
         err = iceberg_folders_admit_file(table, ICEBERG_METADATA_FOLDER, stored.tombstones.url, error)
                   ?: iceberg_store_download(table->store, stored.tombstones.url, stored.tombstones.bytes,
                                             path, error);
+
+        /* Earlier versions have stored the keys' bytes. */
+        const char *keys = arena_printf(&workspace->arena, "FROM %s", read_part(workspace, path)),
+                   *lines_path;
+        if (!err) err = key_identify_in_query(table->keys, workspace, &keys, &lines_path, error);
         if (!err)
             *query = arena_printf(&workspace->arena, "FROM %s",
-                                  select_overlaid(workspace, read_part(workspace, path),
+                                  select_overlaid(workspace, arena_printf(&workspace->arena, "(%s)", keys),
                                                   arena_printf(&workspace->arena, "(%s)", *query)));
         index->has_unsettled_tombstones |= !err;
     }
@@ -303,14 +311,19 @@ void iceberg_tombstone_write(struct kbytes key, int32_t partition, int64_t times
 }
 
 /* Makes the DuckDB table `changes`, with the columns of the index. */
-static int load_changes(struct iceberg_key_index *index, struct iceberg_workspace *workspace,
+static int load_changes(struct iceberg_key_index *index, const struct iceberg_table *table,
                         const struct iceberg_upserts *upserts, struct connect_error *error) {
-    const char *rows = NO_KEYS;
+    struct iceberg_workspace *workspace = table->workspace;
+    const char *rows = NO_KEYS, *lines_path;
     if (upserts->data_url) {
         int number = assign_number(index, upserts->data_url);
         index->pending_file = 1 + number;
         rows = select_file_keys(workspace, upserts->data_path, number);
     }
+
+    int err =
+        upserts->has_schemas ? key_identify_in_query(table->keys, workspace, &rows, &lines_path, error) : 0;
+    if (err) return err;
 
     return iceberg_workspace_run(
         workspace, NULL, error,
@@ -330,7 +343,7 @@ int iceberg_key_index_replace(struct iceberg_key_index *index, const struct iceb
     int err = 0;
     if (!has_files(index) || index->snapshot_id != iceberg_metadata_current_id(table->metadata))
         err = catch_up(index, table, error);
-    if (!err) err = load_changes(index, workspace, upserts, error);
+    if (!err) err = load_changes(index, table, upserts, error);
     if (!err) err = iceberg_number_files(table, (const char *const *)index->urls.at, index->urls.n, error);
     if (err) return err;
     index->has_unsettled_tombstones |= upserts->has_tombstones;

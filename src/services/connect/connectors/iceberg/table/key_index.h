@@ -7,6 +7,8 @@
 #include "services/connect/connectors/iceberg/position.h"
 #include "services/connect/connectors/iceberg/table/snapshot.h"
 
+enum { ICEBERG_KEY_MAX = 8 << 20 }; /* bytes: DuckDB limits a tombstone's line */
+
 /* Zeroed, it is valid for no snapshot. */
 struct iceberg_key_index {
     int64_t snapshot_id;
@@ -27,10 +29,11 @@ struct iceberg_upserts {
     const char *tombstones_path;      /* lines of iceberg_tombstone_write */
     int64_t keys;
     bool has_tombstones;
-    bool truncates; /* all other keys are deleted */
+    bool has_schemas; /* some of the data file's keys are not their own identity (key_identity.h) */
+    bool truncates;   /* all other keys are deleted */
 };
 
-/* timestamp: in ms since 1970, or -1. The caller checks strbuf_ok. */
+/* key: an identity. timestamp: in ms since 1970, or -1. The caller checks strbuf_ok. */
 void iceberg_tombstone_write(struct kbytes key, int32_t partition, int64_t timestamp, struct strbuf *out);
 
 /* Uploads a delete file for the rows of the current snapshot that the batch replaces, and appends its entry

@@ -23,6 +23,7 @@ struct iceberg_table {
     struct iceberg_workspace *workspace;
 
     char *name;
+    struct key_identifier *keys;        /* key_identity.h; NULL without upserts */
     char *uuid;                         /* NULL until it is first loaded */
     struct iceberg_metadata *metadata;  /* NULL while it is unloaded; each reload and commit replaces it */
     const char *paths[ICEBERG_FOLDERS]; /* write.data.path and write.metadata.path, in `metadata`; or NULL */

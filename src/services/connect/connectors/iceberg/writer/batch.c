@@ -12,7 +12,6 @@ enum {
     SAVE_BYTES = 256 << 10, /* bytes of lines saved at a time, so that the same memory is reused */
     FILE_BYTES = 4096,      /* what a file costs besides its lines, mostly for its entry in a manifest */
     SMALL_FILES_MAX = 100,  /* in one commit: those with less than SAVE_BYTES of lines */
-    KEY_MAX = 8 << 20,      /* bytes, for upserts: DuckDB limits a tombstone's line */
     SLOTS_PER_KEY_MAX = 4,  /* in the table that finds a batch's replaced rows */
 };
 
@@ -25,7 +24,7 @@ struct pending_file {
 };
 
 struct keyed_row {
-    struct kbytes key;
+    struct kbytes key; /* its identity */
     int64_t timestamp;
     int32_t partition;
     uint32_t line_len : 31; /* 0: a tombstone */
@@ -38,9 +37,11 @@ struct key_slot {
 };
 
 void iceberg_batch_init(struct iceberg_batch *batch, struct iceberg_workspace *workspace,
-                        struct iceberg_schema *schema, enum object_period period, bool upserts) {
-    ASSERT(!upserts || period == PERIOD_NONE);
-    *batch = (struct iceberg_batch){schema, .workspace = workspace, .period = period, .upserts = upserts};
+                        struct iceberg_schema *schema, enum object_period period,
+                        struct key_identifier *identifier) {
+    ASSERT(!identifier || period == PERIOD_NONE);
+    *batch = (struct iceberg_batch){schema, .workspace = workspace, .period = period,
+                                    .identifier = identifier, .upserts = identifier != NULL};
     hashmap_init(&batch->files, clock_entropy());
     arena_init(&batch->keys, SIZE_MAX);
     strbuf_init(&batch->key_text, OUTPUT_RECORD_MAX);
@@ -108,10 +109,10 @@ static int read_key(struct iceberg_batch *batch, struct iceberg_row *row, struct
         return connect_fail(error, OE_MALFORMED,
                             "The record has no key, which iceberg.tables.upsert-mode-enabled needs. "
                             "ValueToKey can make one of the value's fields.");
-    if (batch->upserts && row->key.len > KEY_MAX)
+    if (batch->upserts && row->key.len > ICEBERG_KEY_MAX)
         return connect_fail(error, OE_MALFORMED, "For upserts, a key may have at most %d MiB.",
-                            KEY_MAX >> 20);
-    return 0;
+                            ICEBERG_KEY_MAX >> 20);
+    return batch->upserts ? key_identify(batch->identifier, row->key, &batch->last_key, error) : 0;
 }
 
 static int fail_memory(struct connect_error *error) {
@@ -136,11 +137,11 @@ static int save_lines_early(struct iceberg_batch *batch, struct pending_file *fi
 static int note_key(struct iceberg_batch *batch, const struct iceberg_row *row, size_t line_len,
                     struct connect_error *error) {
     const struct connect_record *record = row->record;
-    struct kbytes key = {
-        (const uint8_t *)arena_strndup(&batch->keys, (const char *)row->key.p, (size_t)row->key.len),
-        row->key.len};
+    struct kbytes key = batch->last_key.bytes;
+    key.p = (const uint8_t *)arena_strndup(&batch->keys, (const char *)key.p, (size_t)key.len);
     if (!key.p) return fail_memory(error);
 
+    batch->has_schemas |= batch->last_key.has_schema;
     vec_push(&batch->keyed_rows,
              (struct keyed_row){key, record->timestamp, record->origin.partition, line_len & INT32_MAX});
     batch->bytes += (size_t)key.len + sizeof(struct keyed_row) + SLOTS_PER_KEY_MAX * sizeof(struct key_slot);
@@ -299,6 +300,7 @@ static int keep_latest_rows(struct iceberg_batch *batch, struct iceberg_workspac
                             struct iceberg_upserts *upserts, struct connect_error *error) {
     upserts->keys = mark_replaced_rows(batch);
     upserts->truncates = batch->truncates;
+    upserts->has_schemas = batch->has_schemas;
 
     if (upserts->keys < batch->keyed_rows.n) {
         const struct keyed_row *row = batch->keyed_rows.at;

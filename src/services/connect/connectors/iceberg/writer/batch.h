@@ -5,16 +5,19 @@
 
 #include "base/hashmap.h"
 #include "services/connect/connectors/iceberg/rows/row.h"
+#include "services/connect/connectors/iceberg/table/key_identity.h"
 #include "services/connect/connectors/iceberg/table/key_index.h"
 
 struct iceberg_batch {
     struct iceberg_schema *schema; /* the table's, with the columns that the rows have added */
     size_t bytes;                  /* in both places; 0: it is empty */
+    struct key_identity last_key;  /* with upserts: that of the row which was just added */
 
     /* private */
     struct iceberg_workspace *workspace;
     enum object_period period;
-    bool upserts, truncates, stays_in_memory;
+    struct key_identifier *identifier;
+    bool upserts, truncates, stays_in_memory, has_schemas;
     struct hashmap files; /* by partition: the lines of a future data file */
     struct pending_file *last_file;
     VEC(struct keyed_row) keyed_rows; /* only for upserts */
@@ -22,9 +25,10 @@ struct iceberg_batch {
     struct strbuf key_text;
 };
 
-/* Takes over the schema. */
+/* Takes over the schema. identifier: borrowed; NULL without upserts. */
 void iceberg_batch_init(struct iceberg_batch *batch, struct iceberg_workspace *workspace,
-                        struct iceberg_schema *schema, enum object_period period, bool upserts);
+                        struct iceberg_schema *schema, enum object_period period,
+                        struct key_identifier *identifier);
 /* One that is all zeros is allowed, and it leaves one. */
 void iceberg_batch_free(struct iceberg_batch *batch);
 

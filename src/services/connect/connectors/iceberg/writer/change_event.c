@@ -112,8 +112,8 @@ static void add_name_to_checksum(void *context, struct kstr name, const struct s
     *checksum = crc32c(*checksum, name.s, (size_t)name.len);
 }
 
-/* A checksum of what all keys of one schema have in common; 0: unknown. Only an event's key is sure to be a
- * converted struct. Another may begin with a zero by chance, or have optional members. */
+/* A checksum of what the bytes of all keys of one schema have in common; 0: unknown. Only an event's key is
+ * sure to be a converted struct. Another may begin with a zero by chance, or have optional members. */
 static uint32_t find_key_form(struct kbytes key, bool is_event, struct arena *arena) {
     static const char json_head[] = "{\"schema\":{";
     size_t len = (size_t)key.len;
@@ -131,16 +131,22 @@ static uint32_t find_key_form(struct kbytes key, bool is_event, struct arena *ar
     return padded && sql_members_each_raw(padded, len, add_name_to_checksum, &checksum) ? checksum : 0;
 }
 
-static void note_key_form(struct iceberg_writer *writer, uint32_t form) {
-    if (!form) return;
+/* For the row that was just added. */
+static void note_key_form(struct iceberg_writer *writer, struct kbytes key, bool is_event,
+                          struct arena *arena) {
+    const struct key_identity *identity = &writer->batch.last_key;
+    uint32_t form = identity->has_schema ? identity->form : find_key_form(key, is_event, arena);
+    int64_t before = writer->position.key_form;
+    if (!form || form == before) return;
 
-    if (writer->position.key_form && writer->position.key_form != form &&
-        claim_warning(writer, WARNING_KEY_SCHEMA))
+    /* Earlier versions have stored the form of the bytes for every key. */
+    bool has_changed = before && before != find_key_form(key, is_event, arena);
+    if (has_changed && claim_warning(writer, WARNING_KEY_SCHEMA))
         writer->task->task.warn(
             &writer->task->task,
-            "The keys of %s have a new schema, and so other bytes. They do not replace or delete the older "
-            "rows, which may now be in the table twice. For a correct table, send all rows to a new topic.",
-            writer->topic);
+            "The keys of %s have a new schema%s. They do not replace or delete the older rows, which may now "
+            "be in the table twice. For a correct table, send all rows to a new topic.",
+            writer->topic, identity->has_schema ? " with other fields or units" : ", and so other bytes");
     writer->position.key_form = form;
 }
 
@@ -219,7 +225,7 @@ static int apply_record(struct iceberg_writer *writer, struct iceberg_row *row, 
     warn_of_value(writer, &value, op);
     if (op != 'r') warn_of_initial_values(writer, record->value.schema); /* a snapshot sends every row */
     err = iceberg_batch_add(&writer->batch, row, error);
-    if (!err) note_key_form(writer, find_key_form(row->key, op != 0, arena));
+    if (!err) note_key_form(writer, row->key, op != 0, arena);
     return err;
 }
 

@@ -100,7 +100,7 @@ int iceberg_writer_begin_batch(struct iceberg_writer *writer, struct connect_err
                                          metadata->last_column_id, spec->id};
     writer->base.has_rows = iceberg_snapshot_count(metadata->current, "total-records");
     iceberg_batch_free(&writer->batch);
-    iceberg_batch_init(&writer->batch, writer->table.workspace, schema, spec->period, upserts);
+    iceberg_batch_init(&writer->batch, writer->table.workspace, schema, spec->period, writer->table.keys);
     writer->due_ms = INT64_MAX;
     return 0;
 }

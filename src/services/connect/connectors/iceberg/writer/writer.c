@@ -14,6 +14,7 @@ struct iceberg_writer *iceberg_writer_create(struct sink_task *task, const struc
     struct iceberg_writer *writer = xmalloc(sizeof *writer);
     *writer = (struct iceberg_writer){task, xstrdup(topic), .table = *shared, .due_ms = INT64_MAX};
     writer->table.name = iceberg_table_name(topic);
+    if (shared->settings->upserts) writer->table.keys = key_identifier_create(&task->task, topic);
     hashmap_init(&writer->refused, clock_entropy());
     iceberg_maintenance_init(&writer->maintenance, &writer->table);
     return writer;
@@ -31,6 +32,7 @@ void iceberg_writer_close(struct iceberg_writer *writer) {
 
     iceberg_maintenance_free(&writer->maintenance);
     iceberg_key_index_clear(&writer->index);
+    key_identifier_free(writer->table.keys);
     iceberg_table_unload(&writer->table);
     free(writer->table.uuid);
     free(writer->table.name);
@@ -125,6 +127,7 @@ static void take_task_positions(struct iceberg_writer *writer) {
 }
 
 int iceberg_writer_tick(struct iceberg_writer *writer, struct connect_error *error) {
+    if (writer->table.keys) key_identifier_expect_new_schemas(writer->table.keys);
     if (!writer->must_seek) take_task_positions(writer);
     int err = clock_mono_ms() >= writer->due_ms ? iceberg_writer_commit(writer, error) : 0;
     if (err) return err;
