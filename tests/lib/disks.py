@@ -34,10 +34,10 @@ def write_marks_of(broker: Any) -> set[str]:
 
 
 class Disk:
-    """An ext4 file system on a loop device, or with `tmpfs` one in memory. Each write to a frozen one hangs in the kernel."""
+    """A file system of that kind on a loop device, or with `tmpfs` one in memory. Each write to a frozen one hangs in the kernel."""
 
-    def __init__(self, megabytes: int = 64, tmpfs: bool = False, inodes: int = 0) -> None:
-        self.megabytes, self.tmpfs, self.inodes = megabytes, tmpfs, inodes
+    def __init__(self, megabytes: int = 64, tmpfs: bool = False, inodes: int = 0, kind: str = "ext4", options: str = "defaults") -> None:
+        self.megabytes, self.tmpfs, self.inodes, self.kind, self.options = megabytes, tmpfs, inodes, kind, options
         self.folder = tempfile.mkdtemp(prefix="ottla-disk-")
         self.image, self.at = os.path.join(self.folder, "image"), os.path.join(self.folder, "disk")
         self.device, self.frozen = "", False
@@ -62,8 +62,8 @@ class Disk:
 
         system("truncate", "-s", f"{self.megabytes}M", self.image)
         self.device = system("losetup", "--find", "--show", self.image)
-        system("mkfs.ext4", "-q", self.device)
-        system("mount", self.device, self.at)
+        system(f"mkfs.{self.kind}", "-q", self.device)
+        system("mount", "-o", self.options, self.device, self.at)
 
         # Its input ends with this process, so the disk is thawed even if the case is killed.
         script = 'read -r _; mountpoint -q "$0" && fsfreeze --unfreeze "$0"'
@@ -100,6 +100,32 @@ class Disk:
         finally:
             self.freeze(False)
 
+    def lose_power(self) -> None:
+        """The disk comes back with only what has reached its device. Its users must have been killed."""
+        self.check_mounted()
+        survivor = self.image + "-after"
+
+        def is_copied() -> bool:
+            """A copy during which the kernel has written is no state that the disk ever had."""
+            before = self.activity()
+            system("cp", "--sparse=always", self.image, survivor)
+            return before == self.activity() and not before[1]
+
+        wait_for(is_copied, "a moment without writes", TIMEOUT)
+        wait_for(lambda: not subprocess.run(["umount", self.at], check=False).returncode, "the disk to be unmounted")
+        system("losetup", "--detach", self.device)
+        self.device = ""
+
+        os.rename(survivor, self.image)
+        self.device = system("losetup", "--find", "--show", self.image)
+        system("mount", "-o", self.options, self.device, self.at)
+
+    def activity(self) -> tuple[int, int]:
+        """How many writes and discards its device has completed, and how many requests are in flight."""
+        with open(f"/sys/block/{os.path.basename(self.device)}/stat", encoding="ascii") as f:
+            fields = [int(field) for field in f.read().split()]
+        return fields[4] + fields[11], fields[8]
+
     def new_filler(self) -> str:
         self.check_mounted()
         return os.path.join(self.at, f"filler-{next(self.fillers)}")
@@ -109,7 +135,7 @@ class Disk:
         with until_full(), open(self.new_filler(), "wb", buffering=0) as f:
             for size in (1 << 20, 1 << 10):
                 with until_full():
-                    while f.write(bytes(size)):
+                    while f.write(os.urandom(size) if "compress" in self.options else bytes(size)):
                         pass
 
     def fill_inodes(self) -> None:

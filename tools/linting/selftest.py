@@ -4,6 +4,7 @@ import os
 import subprocess
 import tempfile
 
+from .calls import CALLS
 from .risks import FAILURES, RISKS
 from .tree import CHECKS, Tree
 
@@ -48,6 +49,10 @@ BAD = [
     ("borders", {"src/node/odd/b.c": "int x;\n"}, "not in the table"),
     ("links", {"src/base/b.c": "int c(void);\nint b(void) { return c(); }\n", "src/base/io/c.c": "int c(void) { return 0; }\n"},
      "uses c of src/base/io/c.c"),
+    ("calls", {"src/base/io/b.c": "int f(int fd) { return fdatasync(fd); }\n"}, "fdatasync is not in"),
+    ("calls", {"src/cli/b.c": "long f(void) { return syscall(SYS_io_uring_setup); }\n", CALLS: "| `syscall` | x | y | |\n"}, "io_uring_setup is not"),
+    ("calls", {CALLS: "| `mincore` | x | y | |\n"}, "does not call mincore"),
+    ("calls", {CALLS: "| | x | y | `no-luck` |\n"}, "no test plays no-luck"),
     ("cycles", {"src/base/b.h": '#include "base/c.h"\n', "src/base/c.h": '#include "base/b.h"\n'}, "includes itself"),
     ("banned", {"src/base/b.c": "void f(char *a) { strcpy(a, 0); }\n"}, "strcpy"),
     ("banned", {"src/base/b.c": "int f(char *a) { return atoi (a); }\n"}, "atoi"),

@@ -25,6 +25,7 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/fs/memory_file.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/control.h"
@@ -44,6 +45,31 @@ enum { NEARLY_FULL_PERCENT = 97 }; /* a segment will soon roll */
 
 /* ---- the log's directory ---- */
 
+struct name_search {
+    const char *name;
+    bool is_found;
+};
+
+static void compare_name(void *to, const char *name, bool is_dir) {
+    struct name_search *search = to;
+    search->is_found |= !strcmp(name, search->name);
+}
+
+/* The log's name exists on the disk. Where the file system ignores the case of letters, as those of macOS and
+ * Windows do, it may lead to the records of another topic. OE_OFFLINE: it does, and only this log fails. */
+static int check_name_is_own(struct log *l) {
+    struct name_search search = {l->name, false};
+    int err = fs_list(log_fs(l), logdir_path(l->dir), compare_name, &search);
+    if (err || search.is_found) return err;
+
+    logdir_withdraw_name(l);
+    LOG_LIMITED(LOG_ERROR, "storage",
+                "%s/%s cannot be created: this file system ignores the case of letters, and another topic "
+                "has the same name but for that. Use another name for this topic",
+                logdir_path(l->dir), l->name);
+    return OE_OFFLINE;
+}
+
 static int make_directory(struct log *l) {
     if (l->on_disk) return 0;
     ASSERT(!l->deleted); /* the name may be another topic's by now */
@@ -53,8 +79,9 @@ static int make_directory(struct log *l) {
     bool released = log_release_state(l);
     int err = logdir_await_name(l);
     if (!err) err = fs_mkdir(log_fs(l), path);
+    if (err == OE_EXISTS) err = check_name_is_own(l);
     log_retake_state(l, released);
-    if (err && err != OE_EXISTS) return err;
+    if (err) return err;
     l->on_disk = true;
     l->open->dir_unsynced = true;
 
@@ -463,8 +490,10 @@ static int io_fault(struct log *l, struct log_append_result *r, int err, const c
     if (err == UNDONE) return reject_for_room(r);
 
     r->fault = FAULT_IO;
-    r->message =
-        err == OE_DESCRIPTORS ? "the broker is out of file descriptors" : "the log directory has failed";
+    r->message = "the log directory has failed";
+    if (err == OE_DESCRIPTORS) r->message = "the broker is out of file descriptors";
+    if (err == OE_OFFLINE && !logdir_is_offline(l->dir))
+        r->message = "the log cannot be written: see the broker's log";
     return log_failed(l, err, doing);
 }
 

@@ -509,6 +509,8 @@ void logdir_delete_later(struct logdir *d, const char *stem, int64_t due_ms);
  * name is durable, and then counts it as stored. OE_OFFLINE: the log was given up itself, or the disk has
  * failed. */
 int logdir_await_name(struct log *l);
+/* After that, if the log cannot get its directory: it no longer counts as stored. */
+void logdir_withdraw_name(struct log *l);
 /* Is the deletion of an earlier log of that name not durable yet? */
 bool logdir_has_taken(struct logdir *d, const char *name);
 /* With the lock: its directory is of another topic, and is put aside; the log has none then, and begins at 0.

@@ -7,10 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <linux/magic.h>
 #include <linux/openat2.h>
 #include <sys/stat.h>
-#include <sys/statfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -21,6 +19,7 @@
 #include "base/io/fs/file_copy.h"
 #include "base/io/fs/file_modes.h"
 #include "base/io/fs/file_owner.h"
+#include "base/io/fs/file_system.h"
 #include "base/io/fs/full_disk.h"
 #include "base/io/fs/mount.h"
 #include "base/io/fs/sync_tree.h"
@@ -36,13 +35,18 @@ struct real_file {
     struct space_keeper *keeper; /* the keeper of its directory, if it is open for writing; may be NULL */
 };
 
-/* After a failed call on the file, or one that makes a name: is it to be repeated
- * (base/io/fs/full_disk.h)? */
-static bool got_room(struct file *f, int64_t bytes) {
-    return full_disk_retries(((struct real_file *)f)->keeper, bytes, false);
+/* After a failed call on the file, or one that makes a name: is it to be repeated? It is if room was made for
+ * it (base/io/fs/full_disk.h), or if it was interrupted: FUSE and SMB allow that, even by `docker pause`. */
+static bool is_to_repeat(struct file *f, int64_t bytes) {
+    return errno == EINTR || full_disk_retries(((struct real_file *)f)->keeper, bytes, false);
 }
-static bool got_room_for_name(const char *path, bool inode) {
-    return full_disk_retries(full_disk_keeper_of(path), 0, inode);
+static bool is_to_repeat_for_name(const char *path, bool inode) {
+    return errno == EINTR || full_disk_retries(full_disk_keeper_of(path), 0, inode);
+}
+
+/* The kernel is too old for the call or its flags, the file system lacks it, or a sandbox forbids it. */
+static bool is_unavailable(int error) {
+    return error == ENOSYS || error == EINVAL || error == EOPNOTSUPP || error == EPERM;
 }
 
 /* Translates errno for callers, and logs what is unexpected. */
@@ -62,18 +66,27 @@ static int fs_error(const char *what, const char *path) {
 
 static bool runs_loop(void) { return this_thread.loop && !this_thread.shortcut; }
 
-static bool is_in_memory(int fd) {
-    struct statfs st;
-    return !fstatfs(fd, &st) && st.f_type == TMPFS_MAGIC;
+static bool is_before_end(int fd, int64_t at) {
+    struct stat st;
+    return fstat(fd, &st) || at < st.st_size;
+}
+
+/* Reads only from the page cache. Linux 5.9 and 5.10 may return 0 instead of EAGAIN. */
+static ssize_t pread_nowait(int fd, void *to, size_t n, int64_t at) {
+    struct iovec v = {to, n};
+    ssize_t k = preadv2(fd, &v, 1, at, RWF_NOWAIT);
+    if (k != 0 || !is_before_end(fd, at)) return k;
+
+    errno = EAGAIN;
+    return -1;
 }
 
 /* Some file systems cannot tell what is in the page cache. Then a loop leaves the read to a job, and any
  * other thread reads from the disk after all. */
 static ssize_t pread_cached(int fd, void *to, size_t n, int64_t at) {
-    struct iovec v = {to, n};
-    ssize_t k = preadv2(fd, &v, 1, at, RWF_NOWAIT);
-    if (k >= 0 || errno != EOPNOTSUPP) return k;
-    if (!runs_loop() || is_in_memory(fd)) return pread(fd, to, n, at);
+    ssize_t k = pread_nowait(fd, to, n, at);
+    if (k >= 0 || !is_unavailable(errno)) return k;
+    if (!runs_loop() || file_system_of(fd).traits & FS_IS_MEMORY) return pread(fd, to, n, at);
 
     errno = EAGAIN;
     return -1;
@@ -82,10 +95,8 @@ static ssize_t pread_cached(int fd, void *to, size_t n, int64_t at) {
 static bool real_is_cached(struct file *f, int64_t at, size_t n) {
     char byte;
     int64_t ends[] = {at, at + (int64_t)n - 1};
-    for (int i = 0; i < (n > 1 ? 2 : 1); i++) {
-        struct iovec v = {&byte, 1};
-        if (preadv2(f->fd, &v, 1, ends[i], RWF_NOWAIT) < 0 && errno == EAGAIN) return false;
-    }
+    for (int i = 0; i < (n > 1 ? 2 : 1); i++)
+        if (pread_nowait(f->fd, &byte, 1, ends[i]) < 0 && errno == EAGAIN) return false;
     return true;
 }
 
@@ -116,7 +127,7 @@ static int real_pwritev(struct file *f, struct iovec *iov, int count, int64_t at
             continue;
         }
         ssize_t k = pwritev(f->fd, iov, count < IOV_MAX ? count : IOV_MAX, at);
-        if (k < 0 && (errno == EINTR || give_up_direct(f) || got_room(f, (int64_t)iov->iov_len))) continue;
+        if (k < 0 && (give_up_direct(f) || is_to_repeat(f, (int64_t)iov->iov_len))) continue;
         if (k < 0) return fs_error("writing", "a file");
         if (!k) return OE_IO;
         at += k;
@@ -130,12 +141,13 @@ static int real_pwritev(struct file *f, struct iovec *iov, int count, int64_t at
 }
 
 static int real_datasync(struct file *f) {
-    return !files_are_ephemeral && fdatasync(f->fd) ? fs_error("fdatasync of", "a file") : 0;
+    if (files_are_ephemeral) return 0;
+    return TEMP_FAILURE_RETRY(fdatasync(f->fd)) ? fs_error("fdatasync of", "a file") : 0;
 }
 
 static int real_truncate(struct file *f, int64_t size) {
     while (ftruncate(f->fd, size))
-        if (!got_room(f, 0)) return fs_error("truncating", "a file");
+        if (!is_to_repeat(f, 0)) return fs_error("truncating", "a file");
     return 0;
 }
 
@@ -144,15 +156,17 @@ static int real_allocate(struct file *f, int64_t size) {
         int e = errno;
         struct stat st;
         int64_t has = fstat(f->fd, &st) ? 0 : st.st_size;
+        if (is_unavailable(e)) return size > has ? real_truncate(f, size) : 0;
+
         errno = e;
-        if (!got_room(f, size > has ? size - has : 0)) return fs_error("allocating", "a file");
+        if (!is_to_repeat(f, size > has ? size - has : 0)) return fs_error("allocating", "a file");
     }
     return 0;
 }
 
 static int64_t real_size(struct file *f) {
     struct stat st;
-    return fstat(f->fd, &st) ? fs_error("examining", "a file") : st.st_size;
+    return TEMP_FAILURE_RETRY(fstat(f->fd, &st)) ? fs_error("examining", "a file") : st.st_size;
 }
 
 static void real_forget(struct file *f) { posix_fadvise(f->fd, 0, 0, POSIX_FADV_DONTNEED); }
@@ -179,7 +193,8 @@ static void real_close(struct file *f) {
 }
 
 static int real_sync_fs(struct file *f) {
-    return !files_are_ephemeral && syncfs(f->fd) ? fs_error("syncing", "a file system") : 0;
+    if (files_are_ephemeral) return 0;
+    return TEMP_FAILURE_RETRY(syncfs(f->fd)) ? fs_error("syncing", "a file system") : 0;
 }
 
 static const struct file_ops real_file_ops = {real_pread,    real_pwritev, real_datasync,  real_truncate,
@@ -195,8 +210,12 @@ static int64_t direct_pread(struct file *f, void *to, size_t n, int64_t at) {
     if (!blocks) return OE_NOMEM;
 
     int err = 0;
-    while (done < whole && done % BLOCK == 0) { /* a part of a block is the end of the file */
-        ssize_t k = pread(f->fd, blocks + done, whole - done, at - (int64_t)before + (int64_t)done);
+    while (done < whole) {
+        /* A part of a block is nearly always the end of the file. */
+        int64_t next = at - (int64_t)before + (int64_t)done;
+        if (done % BLOCK && !is_before_end(f->fd, next)) break;
+
+        ssize_t k = pread(f->fd, blocks + done, whole - done, next);
         if (k < 0 && (errno == EINTR || give_up_direct(f))) continue;
         if (k < 0) err = fs_error("reading", "a file");
         if (k <= 0) break;
@@ -245,7 +264,7 @@ static int open_cached(struct fs *fs, const char *path, int how) {
                          .resolve = RESOLVE_CACHED};
 
     int fd = (int)syscall(SYS_openat2, AT_FDCWD, path, &h, sizeof h); /* it never creates or truncates */
-    bool unable = fd < 0 && (errno == ENOSYS || errno == EINVAL || errno == EPERM);
+    bool unable = fd < 0 && is_unavailable(errno);
     if (!unable && (fd < 0 || !only_probes)) return fd;
 
     if (unable && runs_loop()) {
@@ -261,7 +280,7 @@ static int real_open(struct fs *fs, const char *path, unsigned flags, struct fil
               (flags & FS_EXCL ? O_EXCL : 0) | (flags & FS_TRUNC ? O_TRUNC : 0);
     int fd;
     do fd = this_thread.hurries ? open_cached(fs, path, how) : open_waiting(fs, path, how);
-    while (fd < 0 && got_room_for_name(path, true));
+    while (fd < 0 && is_to_repeat_for_name(path, true));
     if (fd < 0) return fs_error("opening", path);
 
     *f = real_file(fd, flags & FS_WRITE ? full_disk_keeper_of(path) : NULL);
@@ -272,79 +291,105 @@ static int real_open(struct fs *fs, const char *path, unsigned flags, struct fil
 
 static int real_rename(struct fs *fs, const char *from, const char *to) {
     while (file_owner_rename(from, to, 0))
-        if (!got_room_for_name(to, false)) return fs_error("renaming", from);
+        if (!is_to_repeat_for_name(to, false)) return fs_error("renaming", from);
     return 0;
 }
 static int real_unlink(struct fs *fs, const char *path) {
-    while (file_owner_unlink(path)) /* a copy-on-write file system needs room even for this */
-        if (!got_room_for_name(path, false)) return fs_error("deleting", path);
+    while (file_owner_unlink(path)) {
+        /* NFS keeps a deleted file under such a name for as long as it is open. */
+        if (errno == EBUSY && strstr(path, "/.nfs")) return OE_EXISTS;
+
+        /* A copy-on-write file system needs room even for this. */
+        if (!is_to_repeat_for_name(path, false)) return fs_error("deleting", path);
+    }
     return 0;
 }
 static int real_mkdir(struct fs *fs, const char *path) {
     while (file_owner_mkdir(path, mode_for(fs, path, true)))
-        if (!got_room_for_name(path, true)) return fs_error("making", path);
+        if (!is_to_repeat_for_name(path, true)) return fs_error("making", path);
     return 0;
 }
 /* If the path is a link to a directory, removes only the link. */
 static int real_rmdir(struct fs *fs, const char *path) {
     struct stat st;
-    if (!file_owner_rmdir(path)) return 0;
+    if (!TEMP_FAILURE_RETRY(file_owner_rmdir(path))) return 0;
     if (errno == ENOTDIR && !lstat(path, &st) && S_ISLNK(st.st_mode)) return real_unlink(fs, path);
     return fs_error("deleting", path);
 }
 
 static int with_dir(const char *path, int (*sync)(int fd)) {
     if (files_are_ephemeral) return 0;
-    int fd = file_owner_open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0);
+    int fd = (int)TEMP_FAILURE_RETRY(file_owner_open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0));
     if (fd < 0) return fs_error("opening", path);
     int e = sync(fd) ? fs_error("syncing", path) : 0;
     close(fd);
     return e;
 }
-static int real_sync_dir(struct fs *fs, const char *path) { return with_dir(path, fsync); }
+static int real_sync_dir(struct fs *fs, const char *path) { return with_dir(path, sync_directory); }
 
-/* Partitions may be links to other disks, so each of those is synced, too. */
-static int real_sync_all(struct fs *fs, const char *path) {
-    int err = with_dir(path, sync_tree);
-    DIR *d = err ? NULL : file_owner_opendir(path);
-    if (!err && !d) return fs_error("listing", path);
-    for (struct dirent *e; !err && (e = readdir(d));) {
-        if (e->d_type != DT_LNK && e->d_type != DT_UNKNOWN) continue; /* FUSE need not know the type */
-        char *link = xasprintf("%s/%s", path, e->d_name);
-        struct stat st;
-        bool is_link = !lstat(link, &st) && S_ISLNK(st.st_mode);
-        if (is_link && !stat(link, &st) && S_ISDIR(st.st_mode)) err = with_dir(link, sync_tree);
-        free(link);
-    }
-    if (d) closedir(d);
-    return err;
+/* For a link, and for file systems whose readdir does not know the type, as XFS without ftype. Returns 0, or
+ * -1 with errno. */
+static int examine_entry(DIR *d, struct fs_entry *entry) {
+    struct stat st;
+    if (TEMP_FAILURE_RETRY(fstatat(dirfd(d), entry->name, &st, AT_SYMLINK_NOFOLLOW))) return -1;
+
+    entry->is_link = S_ISLNK(st.st_mode);
+    entry->inode = entry->is_link ? 0 : st.st_ino;
+    bool leads_nowhere = entry->is_link && TEMP_FAILURE_RETRY(fstatat(dirfd(d), entry->name, &st, 0));
+    entry->is_dir = !leads_nowhere && S_ISDIR(st.st_mode);
+    return 0;
 }
 
 static int real_list(struct fs *fs, const char *path, void (*each)(void *to, const struct fs_entry *e),
                      void *to) {
-    DIR *d = file_owner_opendir(path);
+    DIR *d;
+    do d = file_owner_opendir(path);
+    while (!d && errno == EINTR);
     if (!d) return fs_error("listing", path);
-    for (struct dirent *e; (errno = 0, e = readdir(d));) {
-        if (!strcmp(e->d_name, ".") || !strcmp(e->d_name, "..")) continue;
+
+    for (struct dirent *e; (errno = 0, e = readdir(d)) || errno == EINTR;) {
+        if (!e || !strcmp(e->d_name, ".") || !strcmp(e->d_name, "..")) continue;
+
         struct fs_entry entry = {e->d_name, e->d_ino, e->d_type == DT_DIR, false};
-        if (e->d_type == DT_UNKNOWN || e->d_type == DT_LNK) {
-            struct stat st;
-            entry.is_link = !fstatat(dirfd(d), e->d_name, &st, AT_SYMLINK_NOFOLLOW) && S_ISLNK(st.st_mode);
-            entry.is_dir = !fstatat(dirfd(d), e->d_name, &st, 0) && S_ISDIR(st.st_mode);
-            entry.inode = 0;
-        }
-        each(to, &entry);
+        bool is_known = (e->d_type != DT_UNKNOWN && e->d_type != DT_LNK) || !examine_entry(d, &entry);
+        if (is_known)
+            each(to, &entry);
+        else if (errno != ENOENT && errno != ESTALE) /* those say that it was deleted meanwhile */
+            break;
     }
     int err = errno ? fs_error("listing", path) : 0;
     closedir(d);
     return err;
 }
 
+struct linked_sync {
+    const char *directory;
+    int err;
+};
+
+static void sync_if_linked(void *to, const struct fs_entry *e) {
+    struct linked_sync *sync = to;
+    if (sync->err || !e->is_link || !e->is_dir) return;
+
+    char *link = xasprintf("%s/%s", sync->directory, e->name);
+    sync->err = with_dir(link, sync_tree);
+    free(link);
+}
+
+/* Partitions may be links to other disks, so each of those is synced, too. */
+static int real_sync_all(struct fs *fs, const char *path) {
+    struct linked_sync links = {path, 0};
+    int err = with_dir(path, sync_tree);
+    if (!err) err = real_list(fs, path, sync_if_linked, &links);
+    return err ?: links.err;
+}
+
 static int real_stat(struct fs *fs, const char *path, struct fs_stat *st) {
     struct stat s;
-    if (stat(path, &s)) return fs_error("examining", path);
+    if (TEMP_FAILURE_RETRY(stat(path, &s))) return fs_error("examining", path);
     *st = (struct fs_stat){.size = s.st_size,
                            .mtime_ms = (int64_t)s.st_mtim.tv_sec * 1000 + s.st_mtim.tv_nsec / 1000000,
+                           .allocated = s.st_blocks * S_BLKSIZE,
                            .device = s.st_dev,
                            .inode = s.st_ino,
                            .is_dir = S_ISDIR(s.st_mode)};
@@ -352,10 +397,10 @@ static int real_stat(struct fs *fs, const char *path, struct fs_stat *st) {
 }
 
 static int real_lock(struct fs *fs, const char *path, struct file **lock) {
-    int fd = open_waiting(fs, path, O_RDWR | O_CREAT | O_CLOEXEC);
+    int fd = (int)TEMP_FAILURE_RETRY(open_waiting(fs, path, O_RDWR | O_CREAT | O_CLOEXEC));
     if (fd < 0) return fs_error("opening", path);
     struct flock fl = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    if (fcntl(fd, F_SETLK, &fl)) {
+    if (TEMP_FAILURE_RETRY(fcntl(fd, F_SETLK, &fl))) {
         int e = errno == EAGAIN || errno == EACCES ? OE_AGAIN : fs_error("locking", path);
         close(fd);
         return e;
@@ -416,10 +461,8 @@ static int write_back_in_pieces(struct file *f) {
     int64_t size = f->fd < 0 || files_are_ephemeral ? 0 : file_size(f);
 
     for (int64_t at = 0; at + PIECE < size; at += PIECE) {
-        if (sync_file_range(f->fd, at, 2 * (off_t)PIECE, SYNC_FILE_RANGE_WRITE)) {
-            bool is_unsupported = errno == ENOSYS || errno == EINVAL || errno == EPERM || errno == EOPNOTSUPP;
-            return is_unsupported ? 0 : fs_error("writing back", "a file");
-        }
+        if (sync_file_range(f->fd, at, 2 * (off_t)PIECE, SYNC_FILE_RANGE_WRITE))
+            return is_unavailable(errno) ? 0 : fs_error("writing back", "a file");
         if (sync_file_range(f->fd, at, PIECE, SYNC_FILE_RANGE_WAIT_AFTER))
             return fs_error("writing back", "a file");
     }
@@ -435,19 +478,29 @@ int fs_sync_large_file(struct fs *fs, const char *path) {
     return err;
 }
 
+/* NFS repeats a request whose answer was lost, and then reports that the link exists (link(2), BUGS). Keeps
+ * errno. */
+static bool are_linked(const char *from, const char *to) {
+    struct stat a, b;
+    int before = errno;
+    bool are = !stat(from, &a) && !stat(to, &b) && a.st_nlink == 2 && a.st_ino == b.st_ino;
+    errno = before;
+    return are;
+}
+
 int fs_rename_new(struct fs *fs, const char *from, const char *to) {
     if (fs->ops == &real_fs_ops) {
         if (!file_owner_rename(from, to, RENAME_NOREPLACE)) return 0;
-        if (errno != EINVAL && errno != ENOSYS) return fs_error("renaming", from);
+        if (!is_unavailable(errno)) return fs_error("renaming", from);
     }
 
     /* NFS does not know that flag, but has links. */
     if (fs->ops == &real_fs_ops && !file_owner_is_kept(to)) {
-        if (!link(from, to)) {
+        if (!link(from, to) || are_linked(from, to)) {
             unlink(from);
             return 0;
         }
-        if (errno != EPERM && errno != EOPNOTSUPP && errno != ENOSYS) return fs_error("linking", from);
+        if (!is_unavailable(errno)) return fs_error("linking", from);
     }
 
     /* In a simulation no other task runs between these two. */

@@ -36,6 +36,7 @@ enum fs_open_flags {
 
 struct fs_stat {
     int64_t size, mtime_ms;
+    int64_t allocated; /* the bytes that it takes of a real disk; 0 when simulated */
     uint64_t device, inode;
     bool is_dir;
 };
@@ -164,7 +165,7 @@ int fs_replace(struct fs *fs, const char *path, const void *bytes, size_t n);
 int fs_sync_file(struct fs *fs, const char *path);
 /* Deletes a directory and everything in it, without following the links in it or entering other file systems.
  * If path itself is a link, deletes only the files in its target, and the link. OE_EXISTS: a subdirectory
- * could not be deleted. */
+ * could not be deleted, or the file system keeps a file that is still open. */
 int fs_remove_tree(struct fs *fs, const char *path);
 
 static inline struct file *file_ref(struct file *f) {
@@ -202,7 +203,7 @@ static inline int file_datasync(struct file *f) { return f->ops->datasync(f); }
  * once its file has been closed and has left the cache; this does not. */
 static inline int file_sync_fs(struct file *f) { return f->ops->sync_fs(f); }
 static inline int file_truncate(struct file *f, int64_t size) { return f->ops->truncate(f, size); }
-/* Reserves space. The file grows to at least `size` bytes, with zeros. */
+/* Reserves space, if the file system can. The file grows to at least `size` bytes, with zeros. */
 static inline int file_allocate(struct file *f, int64_t size) { return f->ops->allocate(f, size); }
 /* The file's size in bytes, or an error. */
 static inline int64_t file_size(struct file *f) { return f->ops->size(f); }

@@ -3,10 +3,10 @@
 #include <errno.h>
 #include <stdint.h>
 #include <sys/inotify.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/io/fs/file_system.h"
 
 enum {
     EVENT_BYTES = 16 << 10,
@@ -19,20 +19,8 @@ void folder_watch_close(int fd) {
     if (fd >= 0) close(fd);
 }
 
-static bool is_shared_with_other_machines(const char *path) {
-    /* NFS, SMB, CIFS, SMB2, FUSE, 9P, Ceph, GFS2, OCFS2, Lustre, AFS, VirtualBox: see statfs(2) */
-    static const uint32_t types[] = {0x6969,     0x517b,     0xff534d42, 0xfe534d42, 0x65735546, 0x01021997,
-                                     0x00c36400, 0x01161970, 0x7461636f, 0x0bd00bd0, 0x5346414f, 0x786f4256};
-    struct statfs st;
-    if (statfs(path, &st)) return false;
-
-    for (size_t i = 0; i < sizeof types / sizeof *types; i++)
-        if ((uint32_t)st.f_type == types[i]) return true;
-    return false;
-}
-
 int folder_watch_add(int fd, const char *path, bool with_writes) {
-    if (is_shared_with_other_machines(path)) return OE_UNSUPPORTED;
+    if (file_system_at(path).traits & FS_IS_SHARED) return OE_UNSUPPORTED;
 
     uint32_t mask = IN_CREATE | IN_DELETE | IN_MOVE | IN_ATTRIB | IN_DELETE_SELF | IN_MOVE_SELF;
     if (with_writes) mask |= IN_MODIFY;

@@ -24,9 +24,27 @@ static enum foreign_kind kind_of_mode(unsigned mode) {
     return S_ISLNK(mode) ? FOREIGN_LINK : FOREIGN_OTHER;
 }
 
+/* For sandboxes that forbid statx. Only the time of birth is lacking. */
+static int stat_without_statx(int fd, const char *path, int flags, struct statx *x) {
+    struct stat s;
+    if (fstatat(fd, path, &s, flags)) return -1;
+
+    *x = (struct statx){.stx_dev_major = major(s.st_dev),
+                        .stx_dev_minor = minor(s.st_dev),
+                        .stx_ino = s.st_ino,
+                        .stx_size = (uint64_t)s.st_size,
+                        .stx_mtime = {s.st_mtim.tv_sec, (uint32_t)s.st_mtim.tv_nsec},
+                        .stx_ctime = {s.st_ctim.tv_sec, (uint32_t)s.st_ctim.tv_nsec},
+                        .stx_nlink = (uint32_t)s.st_nlink,
+                        .stx_mode = (uint16_t)s.st_mode};
+    return 0;
+}
+
 static int stat_at(int fd, const char *path, int flags, struct foreign_stat *st) {
     struct statx x;
-    if (statx(fd, path, flags, STATX_BASIC_STATS | STATX_BTIME, &x)) return last_error();
+    int failed = statx(fd, path, flags, STATX_BASIC_STATS | STATX_BTIME, &x);
+    if (failed && errno == EPERM) failed = stat_without_statx(fd, path, flags, &x);
+    if (failed) return last_error();
 
     *st = (struct foreign_stat){.identity = {makedev(x.stx_dev_major, x.stx_dev_minor), x.stx_ino},
                                 .size = (int64_t)x.stx_size,

@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/io/fs/sync_tree.h"
 
 #define MARK "user.ottla.lines"
 
@@ -73,7 +74,7 @@ static int create_in(struct line_file *file, int folder, const char *name) {
 
     file->fd = openat(folder, name, APPENDING | O_CREAT | O_EXCL, 0666);
     if (file->fd < 0 && errno == EEXIST) file->fd = openat(folder, name, APPENDING | O_NOFOLLOW);
-    return file->fd < 0 || fsync(folder) ? fail_with_errno(file) : 0;
+    return file->fd < 0 || sync_directory(folder) ? fail_with_errno(file) : 0;
 }
 
 static int create(struct line_file *file) {
@@ -160,7 +161,7 @@ static int finish_last_line(struct line_file *file) {
     /* The mark must not reach the disk before the end of the other program's line. */
     if (whole < size) {
         err = write_all(file, "\n", 1);
-        if (!err && fdatasync(file->fd)) err = fail_with_errno(file);
+        if (!err && TEMP_FAILURE_RETRY(fdatasync(file->fd))) err = fail_with_errno(file);
     }
     if (!err) fsetxattr(file->fd, MARK, "1", 1, 0);
     return err;
@@ -171,7 +172,7 @@ static int append_or_undo(struct line_file *file, const void *lines, size_t n) {
     if (before < 0) return fail_with_errno(file);
 
     int err = write_all(file, lines, n);
-    if (!err && fdatasync(file->fd)) err = fail_with_errno(file);
+    if (!err && TEMP_FAILURE_RETRY(fdatasync(file->fd))) err = fail_with_errno(file);
 
     /* A file that copytruncate has emptied meanwhile must not grow back to its old size. */
     if (err && lseek(file->fd, 0, SEEK_END) > before && ftruncate(file->fd, before))

@@ -4,7 +4,10 @@
  *   - the unique id of a mount, since Linux 6.8. A container, or a service with a view of its own, gets
  *     another one at each start.
  *
- * A tmpfs has neither and needs none: nothing of it outlives its mount. */
+ * A tmpfs has neither and needs none: nothing of it outlives its mount.
+ *
+ * Whoever compares these ids also knows files by their inodes. So a file system that does not keep those has
+ * no id. */
 #include "base/io/fs/mount.h"
 
 #include <fcntl.h>
@@ -16,6 +19,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "base/io/fs/file_system.h"
 #include "base/io/process/descriptors.h"
 
 #ifndef STATX_MNT_ID_UNIQUE /* only newer headers have it */
@@ -59,6 +63,8 @@ void mount_id(struct fs *fs, const char *path, char id[FS_MOUNT_ID]) {
     const char *type = NULL;
     id[0] = 0;
     if (!read_boot_id(boot) || stat(path, &st) || statfs(path, &f)) return;
+    if (!(file_system_at(path).traits & FS_KEEPS_INODES)) return;
+
     if (f.f_type == EXT4_SUPER_MAGIC) type = "ext4";
     if (f.f_type == XFS_SUPER_MAGIC) type = "xfs";
     if (f.f_type == F2FS_SUPER_MAGIC) type = "f2fs";

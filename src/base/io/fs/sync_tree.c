@@ -1,24 +1,22 @@
 /* The kernel hands written pages to a FUSE daemon or a file server, but only fsync tells that to flush them.
- * So there each file is synced, whether it has changed or not: times of files would be a guess. */
+ * So unless syncfs is known to be enough, each file is synced, whether it has changed or not: times of files
+ * would be a guess. */
 #include "base/io/fs/sync_tree.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
-static bool ignores_syncfs(const struct statfs *file_system) {
-    /* FUSE, 9P, SMB, CIFS, SMB2, VirtualBox: see statfs(2) */
-    static const uint32_t types[] = {0x65735546, 0x01021997, 0x517b, 0xff534d42, 0xfe534d42, 0x786f4256};
-    for (size_t i = 0; i < sizeof types / sizeof *types; i++)
-        if ((uint32_t)file_system->f_type == types[i]) return true;
-    return false;
+#include "base/io/fs/file_system.h"
+
+int sync_directory(int directory) {
+    /* Some file systems have no such call, and save a name before they report that it is created. */
+    return TEMP_FAILURE_RETRY(fsync(directory)) && errno != EINVAL && errno != EOPNOTSUPP ? -1 : 0;
 }
 
 /* The process would lose its lock on a file by closing any descriptor of it (fs_lock). */
@@ -51,28 +49,28 @@ static int sync_entries(int directory) {
 /* Returns 0 or an errno. */
 static int sync_entry(int directory, const char *name) {
     struct stat st;
-    if (fstatat(directory, name, &st, AT_SYMLINK_NOFOLLOW)) return unless_deleted(errno);
+    if (TEMP_FAILURE_RETRY(fstatat(directory, name, &st, AT_SYMLINK_NOFOLLOW))) return unless_deleted(errno);
     bool is_directory = S_ISDIR(st.st_mode);
     if (!is_directory && !S_ISREG(st.st_mode)) return 0;
 
     /* SMB flushes only a file that is open for writing. What this process may not open, such as lost+found,
      * it has not written. */
-    int fd = openat(directory, name, (is_directory ? O_RDONLY : O_WRONLY) | O_NOFOLLOW | O_CLOEXEC);
+    int how = (is_directory ? O_RDONLY : O_WRONLY) | O_NOFOLLOW | O_CLOEXEC;
+    int fd = (int)TEMP_FAILURE_RETRY(openat(directory, name, how));
     if (fd < 0) return errno == EACCES ? 0 : unless_deleted(errno);
 
     int error = is_directory ? sync_entries(fd) : 0;
-    if (!error && fsync(fd)) error = errno;
+    if (!error && (is_directory ? sync_directory(fd) : TEMP_FAILURE_RETRY(fsync(fd)))) error = errno;
     close(fd);
     return unless_deleted(error);
 }
 
 int sync_tree(int directory) {
-    struct statfs file_system;
-    if (syncfs(directory) || fstatfs(directory, &file_system)) return -1;
-    if (!ignores_syncfs(&file_system)) return 0;
+    if (TEMP_FAILURE_RETRY(syncfs(directory))) return -1;
+    if (file_system_of(directory).traits & FS_SYNCS_ALL) return 0;
 
     int error = sync_entries(directory);
-    if (!error) return fsync(directory);
+    if (!error) return sync_directory(directory);
     errno = error;
     return -1;
 }

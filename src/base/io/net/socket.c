@@ -185,7 +185,9 @@ ssize_t socket_send(int fd, const void *from, size_t n, bool more) {
 
 ssize_t socket_sendfile(int fd, int file, int64_t at, size_t n) {
     off_t offset = at;
-    return result(sendfile(fd, file, &offset, n));
+    ssize_t sent = sendfile(fd, file, &offset, n);
+    bool is_unsupported = sent < 0 && (errno == EINVAL || errno == ENOSYS || errno == EOPNOTSUPP);
+    return is_unsupported ? OE_UNSUPPORTED : result(sent);
 }
 
 void socket_buffers(int fd, int send_bytes, int receive_bytes) {

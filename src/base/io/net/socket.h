@@ -37,7 +37,8 @@ bool socket_peer_gone(int fd);
 bool socket_peer_ended(int fd);
 /* more: more bytes of the same answer follow at once. */
 ssize_t socket_send(int fd, const void *from, size_t n, bool more);
-/* Sends from a file, through the page cache; 0: the file ends too early. */
+/* Sends from a file, through the page cache; 0: the file ends too early. OE_UNSUPPORTED: its file system
+ * cannot do that. */
 ssize_t socket_sendfile(int fd, int file, int64_t at, size_t n);
 void socket_buffers(int fd, int send_bytes, int receive_bytes); /* -1: the system's default */
 /* Two connected sockets of this process, which do not block. 0 or OE_LIMIT. */

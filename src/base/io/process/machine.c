@@ -3,8 +3,10 @@
 #include <limits.h>
 #include <pthread.h>
 #include <sched.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "base/io/process/cgroup.h"
@@ -52,6 +54,17 @@ int machine_threads(void) {
 
 bool machine_has_many_dirty_pages(void) {
     return !simulated() && cgroup_has_many_dirty_pages("", our_limits());
+}
+
+struct kernel_release machine_kernel(void) {
+    struct utsname system;
+    struct kernel_release release = {0};
+    if (simulated() || uname(&system)) return release;
+
+    char *rest;
+    release.major = (int)strtol(system.release, &rest, 10);
+    if (*rest == '.') release.minor = (int)strtol(rest + 1, NULL, 10);
+    return release;
 }
 
 void machine_name(char name[MACHINE_NAME]) {

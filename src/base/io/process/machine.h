@@ -21,6 +21,11 @@ int machine_threads(void);
  * machine and a container with a memory limit can be the reason. It reads files of /proc and of the cgroup,
  * and is false without /proc, and in a simulation. */
 bool machine_has_many_dirty_pages(void);
+/* The version of Linux. All zero if it is not known, and in a simulation. */
+struct kernel_release {
+    int major, minor;
+};
+struct kernel_release machine_kernel(void);
 /* The host name. */
 enum { MACHINE_NAME = 256 };
 void machine_name(char name[MACHINE_NAME]);

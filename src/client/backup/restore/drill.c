@@ -45,8 +45,9 @@ static int check_room(const struct drill *drill) {
         needed += LOG_BYTES + (double)plan_log_bytes(&drill->plan->logs[i]) * (1 + 1.0 / INDEX_SHARE);
 
     int64_t total, usable;
-    if (disk_space(drill->target->folder, &total, &usable))
-        return backup_fail(drill->backup, "cannot tell how much room %s has", drill->target->folder);
+    int err = disk_space(drill->target->folder, &total, &usable);
+    if (err == OE_UNSUPPORTED) return 0; /* the restore will show whether it fits */
+    if (err) return backup_fail(drill->backup, "cannot tell how much room %s has", drill->target->folder);
     if ((double)usable >= needed) return 0;
 
     char sizes[2][24];

@@ -135,7 +135,10 @@ static void look_at(struct fs *fs, struct directory *x, const char *configured) 
 }
 
 static bool is_same(const struct directory *a, const struct directory *b) {
-    return a->device == b->device && a->inode == b->inode && !strcmp(a->rest, b->rest);
+    /* NFS shows all subvolumes of btrfs with the same device and inode. */
+    bool have_other_ids =
+        !a->err && !b->err && !uuid_equal(&a->identity.directory_id, &b->identity.directory_id);
+    return !have_other_ids && a->device == b->device && a->inode == b->inode && !strcmp(a->rest, b->rest);
 }
 
 static int find_twins(const struct directories *d, char **why) {

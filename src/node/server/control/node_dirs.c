@@ -13,6 +13,8 @@
 #include "base/io/fs/file.h"
 #include "base/io/fs/file_modes.h"
 #include "base/io/fs/file_owner.h"
+#include "base/io/fs/file_system.h"
+#include "base/io/process/machine.h"
 #include "base/io/process/process.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -226,6 +228,31 @@ static void warn_of_other_owners(const struct directories *d) {
     }
 }
 
+static void warn_of_old_kernel(void) {
+    struct kernel_release linux_is = machine_kernel();
+    bool is_old = linux_is.major < 5 || (linux_is.major == 5 && linux_is.minor < 8);
+    if (!linux_is.major || !is_old) return;
+
+    LOG_WARN("storage",
+             "Linux %d.%d is not supported: it may not report that a write to the disk has failed, and "
+             "records could be lost unnoticed. Use Linux 5.8 or newer",
+             linux_is.major, linux_is.minor);
+}
+
+static void warn_of_unsupported_file_systems(const struct directories *d) {
+    for (const struct directory *x = d->all; x < d->all + d->n; x++) {
+        if (x->err) continue;
+        struct file_system system = file_system_at(x->path);
+        if (system.traits & FS_IS_SUPPORTED) continue;
+
+        const char *risk = system.traits & FS_IS_MEMORY
+                               ? "its records are lost when the machine stops"
+                               : "ottla is not tested there, and may not survive a crash or a full disk";
+        LOG_WARN("storage", "%s is on %s, which is not supported: %s. Use ext4, XFS or btrfs", x->path,
+                 system.name, risk);
+    }
+}
+
 int node_dirs_open(struct node *n, struct directories *found, struct strbuf *error) {
     const struct config_node *c = config_node(n->config);
     char *why = NULL;
@@ -233,6 +260,10 @@ int node_dirs_open(struct node *n, struct directories *found, struct strbuf *err
     if (!err) warn_of_other_owners(found);
     if (!err && c->standalone && directories_are_new(found)) err = format_first(n, found, &why);
     if (!err) err = directories_check(found, n->config, &why);
+    if (!err && !files_are_ephemeral) {
+        warn_of_old_kernel();
+        warn_of_unsupported_file_systems(found);
+    }
     if (!err)
         snprintf(n->cluster_id, sizeof n->cluster_id, "%s", found->all[found->metadata].identity.cluster_id);
     if (!err) err = open_all(n, found, &why);

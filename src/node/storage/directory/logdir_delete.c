@@ -105,7 +105,8 @@ int64_t logdir_delete_due(struct logdir *d, int64_t now_ms) {
         if (!err && !x->directory) err = sync_checksums_of(d, x->path, synced);
         if (!err) err = x->directory ? fs_remove_tree(d->fs, x->path) : delete_segment_files(d, x->path);
         if (err == OE_EXISTS) {
-            LOG_WARN("storage", "%s holds a folder that cannot be deleted: delete it by hand", x->path);
+            LOG_WARN("storage", "%s holds a folder or an open file that cannot be deleted: delete it by hand",
+                     x->path);
             err = 0;
         }
         free(x->path);
@@ -174,6 +175,13 @@ int logdir_await_name(struct log *l) {
     if (!err) stored_logs_add(d, l);
     mutex_unlock(&d->lock);
     return err;
+}
+
+void logdir_withdraw_name(struct log *l) {
+    ASSERT(!l->on_disk);
+    mutex_lock(&l->dir->lock);
+    stored_logs_remove(l->dir, l);
+    mutex_unlock(&l->dir->lock);
 }
 
 bool logdir_has_taken(struct logdir *d, const char *name) {

@@ -141,7 +141,7 @@ bool logdir_take_regained_room(struct logdir *d) {
 /* A disk that cannot be measured counts as empty: its writes will fail if it is full. */
 static struct disk_usage measure(const struct reserve *r) {
     struct disk_usage usage;
-    if (disk_usage(r->dir->path, &usage) || !usage.total)
+    if (disk_usage(r->dir->path, &usage))
         return (struct disk_usage){INT64_MAX, INT64_MAX, INT64_MAX, INT64_MAX};
     return usage;
 }
@@ -261,7 +261,7 @@ static bool resize_file(struct reserve *r, int64_t bytes) {
     snprintf(path, sizeof path, "%s/" RESERVE_NAME, r->dir->path);
     if (fs_open(r->dir->fs, path, FS_WRITE | FS_CREATE, &f)) return false;
 
-    int err = bytes > r->bytes ? file_allocate(f, bytes) : file_truncate(f, bytes);
+    int err = bytes > r->bytes ? disk_take_room(f, r->bytes, bytes) : file_truncate(f, bytes);
     if (err)
         file_truncate(f, r->bytes); /* an allocation may have failed half-way */
     else
@@ -292,7 +292,9 @@ static void find_files(struct reserve *r) {
     char path[LOG_PATH];
     struct fs_stat st;
     snprintf(path, sizeof path, "%s/" RESERVE_NAME, r->dir->path);
-    r->bytes = fs_stat(r->dir->fs, path, &st) ? 0 : st.size;
+
+    /* Holes reserve nothing. A copy may have them, and so has the file of an earlier version on ZFS. */
+    r->bytes = fs_stat(r->dir->fs, path, &st) ? 0 : min_i64(st.size, st.allocated / BLOCK * BLOCK);
 
     for (;; r->spares++) {
         spare_path(r, r->spares, path);

@@ -231,8 +231,8 @@ void write_marks_create(struct logdir *d) {
     if (!mount[0] || make_memory(d)) {
         w->memory.at = NULL;
         w->bound = false;
-        LOG_INFO("storage", "%s: /dev/shm cannot be used: after a crash the logs have to be recovered",
-                 d->path);
+        LOG_INFO("storage", "%s: %s: after a crash the logs have to be recovered", d->path,
+                 mount[0] ? "/dev/shm cannot be used" : "its mount cannot be identified");
         return;
     }
     struct header *h = header_of(w);
