@@ -40,7 +40,9 @@ struct tiered_partition {
     struct partition_id id;
     char *topic;
     VEC(struct entry *) entries;
-    int64_t longest; /* no segment has had more offsets; it bounds the search among those that overlap */
+    int gone;             /* places before entries.at, whose segments were deleted */
+    struct hashmap by_id; /* the same entries */
+    int64_t longest;      /* no segment has had more offsets; it bounds the search among those that overlap */
     int64_t deleted_to;
     int64_t listed; /* segments so far */
     bool held;
@@ -281,13 +283,9 @@ int remote_segments_next(struct remote_segments *all, const struct lineage *log,
     return err;
 }
 
-/* Where the segment is, or -1. Copies finish at the end of the array, and deletions at its beginning. */
-static int index_of(const struct tiered_partition *p, const struct uuid *id) {
-    for (int low = 0, high = p ? p->entries.n - 1 : -1; low <= high; low++, high--) {
-        if (uuid_equal(&p->entries.at[high]->id, id)) return high;
-        if (uuid_equal(&p->entries.at[low]->id, id)) return low;
-    }
-    return -1;
+/* p may be NULL. */
+static struct entry *entry_of(const struct tiered_partition *p, const struct uuid *id) {
+    return p ? hashmap_get(&p->by_id, id, sizeof *id) : NULL;
 }
 
 int64_t remote_segments_reach(struct remote_segments *all, const struct lineage *log, int64_t from) {
@@ -301,11 +299,10 @@ int64_t remote_segments_reach(struct remote_segments *all, const struct lineage 
 int remote_segments_state(struct remote_segments *all, const struct uuid *topic_id, int32_t partition,
                           const struct uuid *id, enum remote_state *state) {
     mutex_lock(&all->lock);
-    const struct tiered_partition *p = get(all, topic_id, partition);
-    int index = index_of(p, id);
-    if (index >= 0) *state = p->entries.at[index]->state;
+    const struct entry *e = entry_of(get(all, topic_id, partition), id);
+    if (e) *state = e->state;
     mutex_unlock(&all->lock);
-    return index >= 0 ? 0 : OE_NOTFOUND;
+    return e ? 0 : OE_NOTFOUND;
 }
 
 int64_t remote_segments_deleted_to(struct remote_segments *all, const struct uuid *topic_id,
@@ -410,10 +407,42 @@ static void free_entry(struct entry *e) {
     free(e);
 }
 
-static void remove_partition(struct remote_segments *all, struct tiered_partition *p) {
-    hashmap_del(&all->partitions, &p->id, sizeof p->id);
+/* Moves the entries back to the beginning of their memory, where the vec_ macros expect them. */
+static void close_gap(struct tiered_partition *p) {
+    if (!p->gone) return;
+
+    p->entries.at =
+        memmove(p->entries.at - p->gone, p->entries.at, (size_t)p->entries.n * sizeof(struct entry *));
+    p->entries.cap += p->gone;
+    p->gone = 0;
+}
+
+static void free_entries(struct tiered_partition *p) {
+    close_gap(p);
     vec_each (e, &p->entries) free_entry(*e);
     vec_free(&p->entries);
+    hashmap_free(&p->by_id);
+}
+
+/* Retention deletes the oldest, so the entries before it move, and not the many after it. */
+static void remove_entry(struct tiered_partition *p, struct entry *e) {
+    int index = lower_bound(i, p->entries.n, p->entries.at[i]->start < e->start);
+    while (p->entries.at[index] != e) index++;
+    memmove(p->entries.at + 1, p->entries.at, (size_t)index * sizeof(struct entry *));
+    p->entries.at++;
+    p->entries.n--;
+    p->entries.cap--;
+    p->gone++;
+
+    hashmap_del(&p->by_id, &e->id, sizeof e->id);
+    free_entry(e);
+    ASSERT(p->by_id.count == (size_t)p->entries.n);
+    if (!p->entries.n) free_entries(p);
+}
+
+static void remove_partition(struct remote_segments *all, struct tiered_partition *p) {
+    hashmap_del(&all->partitions, &p->id, sizeof p->id);
+    free_entries(p);
     free(p->topic);
     free(p);
 }
@@ -460,6 +489,7 @@ static void add_entry(struct remote_segments *all, struct tiered_partition *p,
         p = xcalloc(1, sizeof *p);
         p->id = (struct partition_id){s->topic_id, s->partition};
         p->topic = xstrdup(s->topic);
+        hashmap_init(&p->by_id, all->partitions.seed);
         hashmap_put(&all->partitions, &p->id, sizeof p->id, p);
     }
 
@@ -477,12 +507,17 @@ static void add_entry(struct remote_segments *all, struct tiered_partition *p,
 
     if (e->start < p->deleted_to) p->deleted_to = e->start; /* a mirror was truncated, and has grown again */
     if (e->last - e->start >= p->longest) p->longest = e->last - e->start + 1;
+
+    if (p->entries.n == p->entries.cap) {
+        close_gap(p);
+        vec_reserve(&p->entries, p->entries.n / 2); /* so that the gap is seldom closed */
+    }
     int place = lower_bound(i, p->entries.n, p->entries.at[i]->start <= e->start);
     vec_insert(&p->entries, place, e);
+    hashmap_put(&p->by_id, &e->id, sizeof e->id, e);
 }
 
-static void change_state(struct tiered_partition *p, int index, const struct remote_segment *record) {
-    struct entry *e = p->entries.at[index];
+static void change_state(struct tiered_partition *p, struct entry *e, const struct remote_segment *record) {
     if (record->state <= e->state) return;
 
     if (record->state != REMOTE_DELETE_FINISHED) {
@@ -490,23 +525,22 @@ static void change_state(struct tiered_partition *p, int index, const struct rem
         e->state = record->state;
         if (record->key && !e->key) e->key = xstrdup(record->key);
     } else if (e->state == REMOTE_DELETE_STARTED) {
-        free_entry(e);
-        vec_remove(&p->entries, index);
-        if (!p->entries.n) vec_free(&p->entries);
+        remove_entry(p, e);
     }
 }
 
 int remote_segments_apply(struct remote_segments *all, const struct remote_segment *record) {
     mutex_lock(&all->lock);
     struct tiered_partition *p = get(all, &record->topic_id, record->partition);
-    int index = index_of(p, &record->id);
+    struct entry *e = entry_of(p, &record->id);
+    bool is_listed = e != NULL;
 
-    if (index >= 0)
-        change_state(p, index, record);
+    if (is_listed)
+        change_state(p, e, record);
     else if (record->state == REMOTE_COPY_STARTED)
         add_entry(all, p, record);
     else if (p && uuid_is_zero(&record->id))
         p->held = record->state == REMOTE_DELETE_STARTED;
     mutex_unlock(&all->lock);
-    return index < 0 && record->state == REMOTE_COPY_FINISHED ? OE_NOTFOUND : 0;
+    return !is_listed && record->state == REMOTE_COPY_FINISHED ? OE_NOTFOUND : 0;
 }

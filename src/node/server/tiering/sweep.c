@@ -251,12 +251,17 @@ static void find_suspects(struct tiering *t, struct remote_partitions *listed) {
     strbuf_init(&ignored, TIER_PROBLEM_MAX);
 
     int64_t scan_at_ms = t->scan_at_ms, now_ms = clock_mono_ms();
-    if (now_ms >= scan_at_ms && !stamps_list(t, listed, &ignored))
-        atomic_compare_exchange_strong(&t->scan_at_ms, &scan_at_ms, now_ms + HOUR_MS);
+    bool has_all = now_ms >= scan_at_ms && !stamps_list(t, listed, &ignored);
+    if (has_all) atomic_compare_exchange_strong(&t->scan_at_ms, &scan_at_ms, now_ms + HOUR_MS);
     strbuf_free(&ignored);
 
-    for (int i = t->suspects.n; i-- > 0;)
-        if (stays(t, &t->suspects.at[i])) vec_swap_remove(&t->suspects, i);
+    /* Only the broker that sweeps a partition sees it finished. The others go by the store's list. */
+    for (int i = t->suspects.n; i-- > 0;) {
+        const struct remote_partition *p = &t->suspects.at[i];
+        bool is_swept_elsewhere =
+            has_all && metadata_led_epoch(t, &p->topic_id, p->partition) < 0 && find_partition(listed, p) < 0;
+        if (is_swept_elsewhere || stays(t, p)) vec_swap_remove(&t->suspects, i);
+    }
     vec_each (p, listed)
         if (!stays(t, p) && find_partition(&t->suspects, p) < 0) vec_push(&t->suspects, *p);
 }
