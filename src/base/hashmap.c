@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 
-enum { FIRST_CAP = 16 };
+enum { FIRST_CAP = 16, SHRINKS_FROM_CAP = 256 };
 
 static inline uint64_t mix(uint64_t a, uint64_t b) {
     __uint128_t x = (__uint128_t)a * b;
@@ -60,9 +60,10 @@ void *hashmap_get(const struct hashmap *m, const void *key, size_t key_len) {
     return m->entries[find_slot(m, key, key_len, hash_of(m, key, key_len))].value;
 }
 
-static void grow(struct hashmap *m) {
+static void resize(struct hashmap *m, size_t cap) {
     struct hashmap old = *m;
-    m->cap = old.cap ? old.cap * 2 : FIRST_CAP;
+    ASSERT(m->count < cap);
+    m->cap = cap;
     m->entries = xcalloc(m->cap, sizeof *m->entries);
     for (size_t i = 0; i < old.cap; i++) {
         struct hashmap_entry *e = &old.entries[i];
@@ -71,14 +72,23 @@ static void grow(struct hashmap *m) {
     free(old.entries);
 }
 
+void hashmap_shrink(struct hashmap *m) {
+    if (m->cap < SHRINKS_FROM_CAP || m->count > m->cap / 16) return;
+
+    size_t cap = FIRST_CAP;
+    while (cap < m->count * 4) cap *= 2;
+    resize(m, cap);
+}
+
 void *hashmap_put(struct hashmap *m, const void *key, size_t key_len, void *value) {
     ASSERT(value);
-    if ((m->count + 1) * 4 > m->cap * 3) grow(m);
+    if ((m->count + 1) * 4 > m->cap * 3) resize(m, m->cap ? m->cap * 2 : FIRST_CAP);
     uint32_t hash = hash_of(m, key, key_len);
     struct hashmap_entry *e = &m->entries[find_slot(m, key, key_len, hash)];
     void *before = e->value;
     m->count += !before;
     *e = (struct hashmap_entry){.key = key, .value = value, .key_len = (uint32_t)key_len, .hash = hash};
+    if (!before) hashmap_shrink(m);
     return before;
 }
 

@@ -29,6 +29,9 @@ void *hashmap_get(const struct hashmap *m, const void *key, size_t key_len);
 void *hashmap_put(struct hashmap *m, const void *key, size_t key_len, void *value);
 /* Removes; returns the value that was there, or NULL. */
 void *hashmap_del(struct hashmap *m, const void *key, size_t key_len);
+/* Makes a table smaller that is nearly empty, as adding a key does. Deleting never does, because callers
+ * delete while they iterate. */
+void hashmap_shrink(struct hashmap *m);
 /* for (size_t i = 0; (e = hashmap_next(m, &i));) … */
 struct hashmap_entry *hashmap_next(const struct hashmap *m, size_t *at);
 /* The 64-bit hash function, for other users. */

@@ -326,12 +326,19 @@ static int save_producers(struct log *l, bool due) {
     return err;
 }
 
+/* A snapshot has all producers, so with very many it waits longer. Its share in the bytes that are written
+ * then stays the same, and so does the share of the replay in a recovery. */
+static bool is_snapshot_due(const struct log_open *o) {
+    return o->since_snapshot >= SNAPSHOT_BYTES && !o->producers.writer &&
+           o->since_snapshot >= (int64_t)o->producers.map.count * BATCHES_PER_PRODUCER * SNAPSHOT_PER_BATCH;
+}
+
 /* Steps 3 and 4, often enough to bound what a recovery must read. */
 static int persist_if_due(struct log *l, size_t bytes, int64_t batches) {
     struct log_open *o = l->open;
     o->unpersisted += (int64_t)bytes;
     o->since_snapshot += (int64_t)bytes + batches * SNAPSHOT_PER_BATCH;
-    bool snapshot_due = o->since_snapshot >= SNAPSHOT_BYTES && !o->producers.writer;
+    bool snapshot_due = is_snapshot_due(o);
 
     int err = 0;
     if (snapshot_due || o->unpersisted >= PERSIST_BYTES) err = log_persist(l, false);

@@ -36,6 +36,7 @@ enum {
     PERSIST_BYTES = 16 << 20,  /* index tails go to their files at least this often */
     SNAPSHOT_BYTES = 64 << 20, /* and producers to a snapshot, where a batch counts */
     SNAPSHOT_PER_BATCH = 2048, /* as this much more: each must be read again, however small */
+    BATCHES_PER_PRODUCER = 2,  /* between two snapshots, at least */
 };
 enum { NOT_KNOWN = -2 };
 enum { RECENT_BATCHES = 8 };    /* a power of two */

@@ -104,6 +104,23 @@ static void hashmap_against_array(void **state) {
     hashmap_free(&m);
 }
 
+static void hashmap_shrinks(void **state) {
+    enum { KEYS = 10000, KEPT = 10 };
+    static int keys[KEYS];
+    struct hashmap m;
+    hashmap_init(&m, 7);
+    for (int i = 0; i < KEYS; i++) {
+        keys[i] = i;
+        hashmap_put(&m, &keys[i], sizeof *keys, &keys[i]);
+    }
+    for (int i = KEPT; i < KEYS; i++) hashmap_del(&m, &keys[i], sizeof *keys);
+
+    hashmap_put(&m, &keys[KEPT], sizeof *keys, &keys[KEPT]);
+    assert_in_range(m.cap, KEPT, 10 * KEPT);
+    for (int i = 0; i <= KEPT; i++) assert_ptr_equal(hashmap_get(&m, &i, sizeof i), &keys[i]);
+    hashmap_free(&m);
+}
+
 static void heap_sorts(void **state) {
     enum { NODES = 300 };
     static struct heap_node nodes[NODES];
@@ -212,6 +229,7 @@ int main(void) {
         cmocka_unit_test(arena_bounds),
         cmocka_unit_test(strbuf_limits),
         cmocka_unit_test(hashmap_against_array),
+        cmocka_unit_test(hashmap_shrinks),
         cmocka_unit_test(heap_sorts),
         cmocka_unit_test(varints),
         cmocka_unit_test(crc),

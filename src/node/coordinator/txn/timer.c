@@ -29,6 +29,7 @@ static bool expired(const struct txn_shard *s, const struct txn_entry *e, int64_
 static void look_for_old(struct txn_shard *s, struct shard_now now) {
     struct hashmap_entry *x;
     bool abort = s->next_abort <= now.mono, forget = s->next_expiry <= now.mono;
+    hashmap_shrink(&s->ids);
     for (size_t i = 0; (abort || forget) && (x = hashmap_next(&s->ids, &i));) {
         struct txn_entry *e = x->value;
         if (e->queued) continue;

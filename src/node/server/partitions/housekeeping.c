@@ -33,6 +33,7 @@ enum {
     IDLE_LOG_MS = 10 * 60 * 1000,
     FIRST_TICK_MS = 1000,
     LONG_MS = 60 * 60 * 1000,
+    BUSY_TRIM_MS = 15 * 60 * 1000,
     RECOVER_MS = 200, /* the time for recovery in one round */
     WORKED_MS = 5     /* processor time that may have left memory worth giving back */
 };
@@ -61,7 +62,7 @@ struct housekeeping {
     _Atomic bool wake_posted;
     int64_t retention_every, checkpoint_every, marks_every, expiry_every;
     /* monotonic; processor time: see give_memory_back, which only the first scheduler calls */
-    int64_t looked_ms, looked_cpu_ms, given_cpu_ms;
+    int64_t looked_ms, looked_cpu_ms, given_ms, given_cpu_ms;
     bool stopping, reported; /* reported: it has reported that nothing is left to recover */
     int schedulers_n;
     struct dir_scheduler schedulers[];
@@ -117,14 +118,18 @@ void housekeeping_catch_up(struct housekeeping *h) {
     }
 }
 
-/* Runs once after the node has worked, when it is idle again: it has used at most 5 % of a core lately. */
+/* Runs once after the node has worked, when it is idle again: it has used at most 5 % of a core lately. A
+ * busy node soon needs some of that memory again, so it does this less often. */
 static void give_memory_back(struct housekeeping *h) {
     int64_t used = process_cpu_ms(), now = clock_mono_ms();
     bool idle = (used - h->looked_cpu_ms) * 20 <= now - h->looked_ms;
     h->looked_cpu_ms = used;
     h->looked_ms = now;
-    if (!idle || used - h->given_cpu_ms < WORKED_MS) return;
+    if (!idle && now - h->given_ms < BUSY_TRIM_MS) return;
+    if (used - h->given_cpu_ms < WORKED_MS) return;
+
     process_give_memory_back();
+    h->given_ms = now;
     h->given_cpu_ms = process_cpu_ms();
 }
 

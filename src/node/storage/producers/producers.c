@@ -441,6 +441,8 @@ bool producers_expire(struct producers *p, int64_t now_ms, int64_t expiration_ms
         p->to_expire = e->next;
         if (e->txn_first_offset < 0 && now_ms - e->last_timestamp >= expiration_ms) drop(p, e);
     }
+
+    if (!p->to_expire) hashmap_shrink(&p->map);
     return p->to_expire;
 }
 
