@@ -358,6 +358,23 @@ def very_many_lags():
         equal(o.get("/metrics")[2].count("\nottla_group_lag_records{"), groups * partitions + 1, "lags")
 
 
+@case(seconds=90, needs=("python",))
+def the_oldest_idle_groups_are_only_counted():
+    with Observed(**{"offsets.topic.num.partitions": "2", "ottla.metrics.idle.offsets.max": "200"}) as o:
+        with wire.Connection(o.broker.bootstrap, seconds=60) as c:
+            create(c, "t")
+            commit(c, "live", "t", 0)
+            joining = {"groupId": "live", "memberId": "m", "rebalanceTimeoutMs": 60000, "subscribedTopicNames": ["t"], "topicPartitions": []}
+            equal(c.call("ConsumerGroupHeartbeat", 1, memberEpoch=0, **joining)["errorCode"], 0, "joining")
+            for i in range(300):
+                commit(c, f"job-{i}", "t", 0)
+
+        samples = wait_for(lambda: value(found := o.metrics()[0], "ottla_group_lag_omittedgroups") == 200 and found, "200 groups to be omitted")
+        lags = [value(samples, "ottla_group_lag_records", group=group, topic="t", partition="0") for group in ("live", "job-0", "job-299")]
+        equal(lags, [0, None, 0], "the lags of a group with a member, of the oldest and of the newest")
+        equal(value(samples, "kafka_coordinator_group_groupmetadatamanager_numoffsets"), 301, "the offsets")
+
+
 @case(seconds=90, needs=())
 def very_many_sums():
     """The sums of all groups and topics are shown, though their lines take more than 64 MiB. Long names stand for many groups."""

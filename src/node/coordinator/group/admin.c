@@ -123,6 +123,36 @@ void list_step(struct group_shard *s, const struct group_event *e) {
     }
 }
 
+static int64_t active_until_ms(const struct group *g) {
+    const struct offsets *o = &g->offsets;
+    int64_t span_ms, until_ms;
+    if (!group_is_empty(g)) return INT64_MAX;
+
+    /* A client may choose the time of its commit. */
+    if (__builtin_sub_overflow(o->last_commit_ms, o->first_commit_ms, &span_ms)) return 0;
+    return __builtin_add_overflow(o->last_commit_ms, span_ms, &until_ms) ? 0 : until_ms;
+}
+
+void activity_step(struct group_shard *s, const struct group_event *e) {
+    struct group_activities *r = step_array(s, e, 1, sizeof *r);
+    if (r) r->groups = step_array(s, e, (int32_t)s->groups.count, sizeof *r->groups);
+    step_is_read(s);
+    step_answer(s, r);
+    if (!r || !r->groups) return;
+
+    hashmap_each (const struct group, g, &s->groups) {
+        struct group_view v = group_view_open(s, g);
+        if (v.type != GROUP_KIND_NONE) {
+            struct group_activity *to = &r->groups[r->groups_n++];
+            *to = (struct group_activity){step_copy(s, e, g->id), kstr_of(group_kind_names[v.type]),
+                                          kstr_of(state_name(&v)), .active_until_ms = active_until_ms(g)};
+            hashmap_each (const struct topic_offsets, t, &g->offsets.topics)
+                to->offsets_n += (int32_t)t->partitions.count;
+        }
+        group_view_close(&v);
+    }
+}
+
 /* ---- delete ---- */
 
 void group_delete_records(struct group_shard *s, struct group *g) {

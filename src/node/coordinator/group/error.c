@@ -217,6 +217,9 @@ void *group_error_response(enum group_api api, int16_t version, const void *requ
     case GROUP_API_COPY_COMMITS: return arena_memdup(arena, &error, sizeof error);
     case GROUP_API_LINK_USE:
         return arena_memdup(arena, &(struct group_link_use){.error = error}, sizeof(struct group_link_use));
+    case GROUP_API_ACTIVITY:
+        return arena_memdup(arena, &(struct group_activities){.error = error},
+                            sizeof(struct group_activities));
     }
     return NULL;
 }

@@ -253,6 +253,7 @@ void group_shard_step(struct group_shard *s, const struct group_event *event, st
         [GROUP_API_PROGRESS] = progress_step,
         [GROUP_API_COPY_COMMITS] = copy_commits_step,
         [GROUP_API_LINK_USE] = link_use_step,
+        [GROUP_API_ACTIVITY] = activity_step,
     };
     ASSERT(event->handle && event->arena && event->api < sizeof steps / sizeof *steps);
     begin(s, now, result);
@@ -401,6 +402,7 @@ static void expire_some(struct group_shard *s) {
     if (w->tombstones)
         LOG_INFO("group", "expired offsets and empty groups: wrote %d tombstones", w->tombstones);
     *w = (struct expiry){0};
+    hashmap_shrink(&s->groups);
     set_expire_timer(s);
 }
 

@@ -106,6 +106,21 @@ enum group_api {
     GROUP_API_PROGRESS,          /* struct kstr, a group id → the progress of DescribeCauses */
     GROUP_API_COPY_COMMITS,      /* struct group_copied_commits → int16_t */
     GROUP_API_LINK_USE,          /* struct group_link_question → struct group_link_use */
+    GROUP_API_ACTIVITY,          /* nothing → struct group_activities, of all shards */
+};
+
+struct group_activity {
+    struct kstr group_id, group_type, group_state; /* as ListGroups has them */
+    int32_t offsets_n;
+    /* Wall clock: until then it counts as in use. INT64_MAX: it has members. Otherwise it stays so after its
+     * last commit for as long as it had been committing, which is long for a service, and short for a job. */
+    int64_t active_until_ms;
+};
+
+struct group_activities {
+    int16_t error;
+    struct group_activity *groups;
+    int32_t groups_n;
 };
 
 /* Offsets that are pending until the transaction's marker. */

@@ -170,6 +170,7 @@ void progress_step(struct group_shard *s, const struct group_event *e);
 /* admin.c */
 void describe_step(struct group_shard *s, const struct group_event *e);
 void list_step(struct group_shard *s, const struct group_event *e);
+void activity_step(struct group_shard *s, const struct group_event *e);
 void delete_step(struct group_shard *s, const struct group_event *e);
 /* Tombstones of the group itself. */
 void group_delete_records(struct group_shard *s, struct group *g);

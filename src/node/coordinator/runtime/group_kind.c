@@ -115,7 +115,8 @@ static struct kstr key_of(const struct coord_op *op) {
     case GROUP_API_DELETE: return *(const struct kstr *)op->request;
     case GROUP_API_COPY_COMMITS: return ((const struct group_copied_commits *)op->request)->group_id;
     case GROUP_API_LINK_USE: return ((const struct group_link_question *)op->request)->group_id;
-    case GROUP_API_LIST: break;
+    case GROUP_API_LIST:
+    case GROUP_API_ACTIVITY: break;
     }
     return KSTR_NULL;
 }
@@ -162,10 +163,23 @@ static int64_t count(const void *shard) { return group_shard_groups(shard); }
 /* ---- lists ---- */
 
 static void *none(const struct coord_op *op) {
+    if (op->api == GROUP_API_ACTIVITY) return arena_calloc(op->arena, 1, sizeof(struct group_activities));
     return arena_calloc(op->arena, 1, sizeof(struct list_groups_response));
 }
 
+static bool merge_activities(struct arena *a, struct group_activities *all,
+                             const struct group_activities *some) {
+    void *both =
+        coord_list_append(a, all->groups, all->groups_n, some->groups, some->groups_n, sizeof *all->groups);
+    if (!both) return false;
+    all->groups = both;
+    all->groups_n += some->groups_n;
+    return true;
+}
+
 static bool merge(const struct coord_op *op, void **into, void *from) {
+    if (op->api == GROUP_API_ACTIVITY) return merge_activities(op->arena, *into, from);
+
     ASSERT(op->api == GROUP_API_LIST);
     struct list_groups_response *all = *into, *some = from;
 

@@ -10,9 +10,10 @@
 #include "api/offset_fetch.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "base/sort.h"
+#include "kafka/config/own.h"
 #include "kafka/record/batch.h"
 #include "node/cluster/image/image.h"
-#include "node/coordinator/group/shard.h"
 #include "node/coordinator/runtime/coord.h"
 #include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
@@ -27,8 +28,7 @@
 #include "node/storage/log_lock.h"
 
 enum { GROUPS_AT_ONCE = 16, ANSWERS_MAX = 256 << 20, HURRIED_MS = 2, LEADER_MS = 1000 };
-
-typedef struct list_groups_response_listed_group listed_group;
+enum { IDLE_GROUPS_LEAST = 50 }; /* that are measured, however large they are */
 
 /* What one leader is asked. */
 struct question {
@@ -240,7 +240,7 @@ static void add_group(struct gathering *g, const struct offset_fetch_response_of
 }
 
 /* At most GROUPS_AT_ONCE groups. */
-static void ask_offsets(struct gathering *g, const listed_group *groups, int count) {
+static void ask_offsets(struct gathering *g, const struct group_activity *groups, int count) {
     struct coord_op ops[GROUPS_AT_ONCE];
     struct group_offset_fetch asked[GROUPS_AT_ONCE];
     struct offset_fetch_request_offset_fetch_request_group which[GROUPS_AT_ONCE];
@@ -279,16 +279,38 @@ static void ask_progress(struct gathering *g, int32_t first, int count) {
 
 /* ---- all groups ---- */
 
+static int by_latest_activity(const void *a, const void *b) {
+    const struct group_activity *one = a, *other = b;
+    return compare_numbers(other->active_until_ms, one->active_until_ms);
+}
+
+/* Moves the groups that are measured to the front, and returns their number. Jobs with random group names
+ * leave more groups behind than a monitoring system takes series. */
+static int32_t choose_groups(struct group_activity *groups, int32_t n, int64_t idle_offsets_max) {
+    int64_t now_ms = clock_wall_ms(), room = idle_offsets_max;
+    int32_t idle = 0;
+    if (n > 1) qsort(groups, (size_t)n, sizeof *groups, by_latest_activity);
+
+    for (int32_t i = 0; i < n; i++) {
+        if (groups[i].active_until_ms > now_ms) continue;
+
+        room -= 1 + groups[i].offsets_n; /* 1: the series of the group itself */
+        if (++idle > IDLE_GROUPS_LEAST && room < 0) return i;
+    }
+    return n;
+}
+
 static void list_groups(struct gathering *g) {
-    struct list_groups_request in;
     struct group_lags *l = g->lags;
-    list_groups_request_init(&in);
-    struct coord_op op = {.api = GROUP_API_LIST, .version = 5, .request = &in, .arena = &l->arena};
+    struct coord_op op = {.api = GROUP_API_ACTIVITY, .arena = &l->arena};
     ask_coordinator(g, &op, 1);
-    const struct list_groups_response *out = op.response;
-    l->incomplete = !out || out->error_code;
+
+    const struct group_activities *out = op.response;
+    l->incomplete = !out || out->error;
     l->groups = out ? out->groups : NULL;
-    l->groups_n = out && out->groups_n > 0 ? out->groups_n : 0;
+    l->all_groups_n = out ? out->groups_n : 0;
+    l->groups_n = choose_groups(l->groups, l->all_groups_n,
+                                config_own_number(g->node->config, OWN_METRICS_IDLE_OFFSETS_MAX));
     l->progress = xcalloc((size_t)l->groups_n + 1, sizeof(struct describe_causes_response_progress *));
 }
 

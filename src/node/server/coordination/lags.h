@@ -8,11 +8,11 @@
 #include <stdint.h>
 
 #include "api/describe_causes.h"
-#include "api/list_groups.h"
 #include "api/measure_lags.h"
 #include "base/arena.h"
 #include "base/vec.h"
 #include "kafka/diagnosis/cause.h"
+#include "node/coordinator/group/shard.h"
 
 struct image;
 struct lag_times;
@@ -41,9 +41,11 @@ struct lag_loss {
 
 struct group_lags {
     struct arena arena;
-    const struct list_groups_response_listed_group *groups;
-    int32_t groups_n;
-    /* For each group: its members, and when its offsets moved. NULL: not known, or not asked for. */
+    /* The first groups_n are measured: those in use, and as many others as ottla.metrics.idle.offsets.max
+     * allows. The rest are only counted. */
+    struct group_activity *groups;
+    int32_t groups_n, all_groups_n;
+    /* For each measured group: its members, and when its offsets moved. NULL: not known, or not asked for. */
     struct describe_causes_response_progress **progress;
     enum lag_cause *causes;      /* one for each group; NULL until they have been determined */
     VEC(struct lag_loss) losses; /* determined with the causes */

@@ -148,6 +148,8 @@ bool offsets_put(struct offsets *o, struct kstr topic, const struct committed *v
     if (is_new) c = committed_create();
     assign(c, value);
     follow_first_added(t, c);
+    if (!o->first_commit_ms || c->commit_ms < o->first_commit_ms) o->first_commit_ms = c->commit_ms;
+    if (c->commit_ms > o->last_commit_ms) o->last_commit_ms = c->commit_ms;
     if (is_new) hashmap_put(&t->partitions, &c->partition, sizeof c->partition, c);
     ASSERT(topic_offsets_get(t, value->partition) == c && c->partition == value->partition);
     return is_new;

@@ -60,6 +60,7 @@ struct offsets {
     struct hashmap topics; /* name → struct topic_offsets */
     struct hashmap open;   /* partition and topic → struct open_partition */
     struct changes changes;
+    int64_t first_commit_ms, last_commit_ms; /* the extremes of all commits so far; 0: there was none */
 };
 
 /* Producers with a pending offset for a partition. */

@@ -22,7 +22,7 @@ static const char *const states[KINDS][STATES] = {
 
 static int64_t count(const struct group_lags *l, int kind, const char *state) { /* state NULL: any */
     int64_t n = 0;
-    for (int32_t i = 0; i < l->groups_n; i++)
+    for (int32_t i = 0; i < l->all_groups_n; i++)
         n += kstr_is(l->groups[i].group_type, kinds[kind]) &&
              (!state || kstr_is(l->groups[i].group_state, state));
     return n;
@@ -44,8 +44,13 @@ static void add_counts(struct scrape *s) {
     metric_one(&s->out, METRIC_GROUPS, (double)count(l, CLASSIC, NULL));
     for (size_t i = 0; i < sizeof of_classic / sizeof *of_classic; i++)
         metric_one(&s->out, of_classic[i], (double)count(l, CLASSIC, states[CLASSIC][i]));
-    metric_one(&s->out, METRIC_GROUP_OFFSETS, (double)l->n);
+
+    int64_t offsets = 0;
+    for (int32_t i = 0; i < l->all_groups_n; i++) offsets += l->groups[i].offsets_n;
+    metric_one(&s->out, METRIC_GROUP_OFFSETS, (double)offsets);
+    metric_one(&s->out, METRIC_GROUP_LAG_OMITTED, l->all_groups_n - l->groups_n);
     metric_one(&s->out, METRIC_GROUP_LAG_COMPLETE, !l->incomplete);
+
     metric_head(&s->out, METRIC_GROUP_COUNT);
     for (int k = 0; k < KINDS; k++) {
         const struct metric_label labels[] = {{"protocol", kstr_of(kinds[k])}, {0}};
