@@ -528,6 +528,19 @@ def absentees(at):
 
 
 @case(needs=())
+def a_wrong_address_is_reported_after_thousands_of_hosts():
+    with DeadPort() as dead, Scraped(FEW) as broker, start_astray(broker, dead) as staying:
+        produce(staying, "t", [b"x"])
+        for number in range(4200):
+            with wire.Connection(broker.bootstrap, source=f"127.1.{number // 250}.{1 + number % 250}") as visitor:
+                visitor.call("ListOffsets", 1, replicaId=-1, topics=[])
+
+        with wire.Connection(broker.bootstrap, source="127.0.0.2") as lost, wire.Connection(broker.bootstrap, source="127.0.0.9") as second:
+            wait_for(lambda: ask_for_leaders(second, "t") and ask_for_leaders(lost, "t") and absentees(broker), "a client that keeps asking", 40)
+        equal(set(absentees(broker)), {"127.0.0.2"}, "the clients that are missed, while the first host is still connected")
+
+
+@case(needs=())
 def a_client_that_never_arrives():
     with DeadPort() as dead, Scraped(FEW) as broker, start_astray(broker, dead):
         lost, admin, reusing, java = (wire.Connection(broker.bootstrap, client_id="app", source=f"127.0.0.{i}") for i in (2, 3, 4, 5))

@@ -11,7 +11,7 @@
 #include "base/io/thread.h"
 #include "base/mem.h"
 
-enum { TOPICS_MAX = 1000 }; /* with a reason; more are tried again at once */
+enum { TOPICS_MAX = 1000 }; /* then the reason that would expire first is forgotten */
 
 struct topic_error {
     char *topic, *why; /* why NULL: it is being created */
@@ -51,19 +51,29 @@ static struct topic_error *find(const struct topic_errors *t, struct kstr topic)
 }
 
 static void forget_expired(struct topic_errors *t, int64_t now_ms) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&t->topics, &i));) {
-        struct topic_error *known = e->value;
+    struct topic_error *known;
+    for (size_t i = 0; (known = hashmap_next_value(&t->topics, &i));) {
         if (!known->why || known->until_ms > now_ms) continue;
         forget(t, known);
-        i = 0;
+        i--;
     }
+}
+
+/* False: all topics in the table are being created. */
+static bool make_room(struct topic_errors *t) {
+    if (t->topics.count < TOPICS_MAX) return true;
+
+    struct topic_error *oldest = NULL;
+    hashmap_each (struct topic_error, known, &t->topics)
+        if (known->why && (!oldest || known->until_ms < oldest->until_ms)) oldest = known;
+    if (oldest) forget(t, oldest);
+    return oldest != NULL;
 }
 
 bool topic_errors_begin(struct topic_errors *t, struct kstr topic, int64_t now_ms) {
     mutex_lock(&t->lock);
     forget_expired(t, now_ms);
-    bool free_to_try = !find(t, topic) && t->topics.count < TOPICS_MAX;
+    bool free_to_try = !find(t, topic) && make_room(t);
     if (free_to_try) {
         struct topic_error *e = xcalloc(1, sizeof *e);
         e->topic = xstrndup(topic.s, (size_t)topic.len);

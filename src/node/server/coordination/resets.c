@@ -1,5 +1,7 @@
 #include "node/server/coordination/resets.h"
 
+#include <stdlib.h>
+
 #include "base/hashmap.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
@@ -29,6 +31,20 @@ bool resets_prepare(struct request *r, struct coord_op *commit) {
     return commit->replaced;
 }
 
+/* Forgets those that are no newer than the mean, so at least one. */
+static void forget_older_commits(struct hashmap *commits) {
+    int64_t sum_ms = 0;
+    hashmap_each (const struct last_commit, last, commits) sum_ms += last->mono_ms;
+    int64_t mean_ms = sum_ms / (int64_t)commits->count;
+
+    struct last_commit *last;
+    for (size_t i = 0; (last = hashmap_next_value(commits, &i));) {
+        if (last->mono_ms > mean_ms) continue;
+        free(hashmap_del(commits, &last->key, sizeof last->key));
+        i--;
+    }
+}
+
 /* Remembers the commit, and returns whether it follows the connection's last one. */
 static bool track_commit(struct request *r, uint64_t key, int64_t was, int64_t offset) {
     if (!r->conn) return false;
@@ -43,12 +59,13 @@ static bool track_commit(struct request *r, uint64_t key, int64_t was, int64_t o
     struct last_commit *last = hashmap_get(commits, &key, sizeof key);
     bool follows = last && last->offset == was && now - last->mono_ms < FOLLOWS_MS;
 
-    if (!last && commits->count < LAST_COMMITS_MAX) {
+    if (!last) {
+        if (commits->count == LAST_COMMITS_MAX) forget_older_commits(commits);
         last = xmalloc(sizeof *last);
         last->key = key;
         hashmap_put(commits, &last->key, sizeof last->key, last);
     }
-    if (last) *last = (struct last_commit){key, offset, now};
+    *last = (struct last_commit){key, offset, now};
     return follows;
 }
 

@@ -755,7 +755,7 @@ static void init_fetch(struct fetch *f, const struct fetch_request *in) {
 
     f->by_id = r->version >= FIRST_VERSION_WITH_IDS;
     f->began = loop_now(r->net->loop);
-    f->deadline = f->began + (in->max_wait_ms > 0 ? in->max_wait_ms : 0);
+    f->deadline = f->began + fetch_wait_bounded_ms(in->max_wait_ms);
 
     read->request = r;
     read->read_committed = in->isolation_level == READ_COMMITTED;

@@ -227,7 +227,7 @@ static void begin_fetch(struct request *r) {
     struct share_fetching *f = r->state;
     const struct share_fetch_request *in = f->in;
     set_limits(f);
-    f->deadline = loop_now(r->net->loop) + (in->max_wait_ms > 0 ? in->max_wait_ms : 0);
+    f->deadline = loop_now(r->net->loop) + fetch_wait_bounded_ms(in->max_wait_ms);
 
     bool renews = r->version >= FIRST_VERSION_WITH_RENEW && in->is_renew_ack;
     if (renews) f->take.parts_n = 0; /* the answer must be quick */

@@ -29,7 +29,9 @@ enum {
 
 struct broker_line {
     struct link_brokers *brokers;
-    int32_t id; /* -1: not known, or no broker is listed at this address now */
+    int32_t id;      /* -1: not known, or no broker is listed at this address now */
+    int32_t last_id; /* the broker that was last listed here; -1: none */
+    bool is_configured;
     struct client_address address;
     struct channel *channel;
     bool greets, verified;
@@ -49,14 +51,30 @@ struct link_brokers {
 
 /* ---- lines ---- */
 
-static struct broker_line *line_at(struct link_brokers *b, const struct client_address *address) {
+static void close_line(struct broker_line *line) {
+    struct channel *channel = line->channel;
+    line->channel = NULL;
+    line->verified = false;
+    channel_destroy(channel);
+}
+
+/* id: the broker that is listed there, or -1. A broker that has moved takes its line along, or one for each
+ * address that a pod has ever had would be tried after each failure. */
+static struct broker_line *line_at(struct link_brokers *b, const struct client_address *address, int32_t id) {
     vec_each (line, &b->lines)
         if ((*line)->address.port == address->port && !strcmp((*line)->address.host, address->host))
             return *line;
+
+    vec_each (line, &b->lines) {
+        if (id < 0 || (*line)->last_id != id || (*line)->id >= 0 || (*line)->is_configured) continue;
+        close_line(*line);
+        (*line)->address = *address;
+        return *line;
+    }
     if (b->lines.n == LINES_MAX) return NULL;
 
     struct broker_line *line = xcalloc(1, sizeof *line);
-    *line = (struct broker_line){.brokers = b, .id = -1, .address = *address};
+    *line = (struct broker_line){.brokers = b, .id = -1, .last_id = -1, .address = *address};
     vec_push(&b->lines, line);
     return line;
 }
@@ -71,7 +89,7 @@ static struct broker_line *own_line(struct link_brokers *b, int32_t id) {
     struct client_address address = {.port = e ? e->port : 0};
     if (e) snprintf(address.host, sizeof address.host, "%s", e->host);
     image_unref(image);
-    return address.port ? line_at(b, &address) : NULL;
+    return address.port ? line_at(b, &address, -1) : NULL;
 }
 
 static struct broker_line *line_of(struct link_brokers *b, int32_t id) {
@@ -92,8 +110,8 @@ void link_brokers_learn(struct link_brokers *b, const struct metadata_response *
 
         struct client_address address = {.port = broker->port};
         memcpy(address.host, broker->host.s, (size_t)broker->host.len);
-        struct broker_line *line = line_at(b, &address);
-        if (line) line->id = broker->node_id;
+        struct broker_line *line = line_at(b, &address, broker->node_id);
+        if (line) line->id = line->last_id = broker->node_id;
     }
 }
 
@@ -117,12 +135,7 @@ static void open_line(struct broker_line *line) {
 }
 
 static void close_lines(struct link_brokers *b) {
-    vec_each (line, &b->lines) {
-        struct channel *channel = (*line)->channel;
-        (*line)->channel = NULL;
-        (*line)->verified = false;
-        channel_destroy(channel);
-    }
+    vec_each (line, &b->lines) close_line(*line);
 }
 
 /* ---- the cluster's id ---- */
@@ -293,9 +306,10 @@ struct link_brokers *link_brokers_of_source(struct task *t, const char *addresse
     while (*(addresses += strspn(addresses, ", "))) {
         size_t len = strcspn(addresses, ", ");
         struct client_address address;
-        if (!client_address_parse(addresses, len, &address)) line_at(b, &address);
+        if (!client_address_parse(addresses, len, &address)) line_at(b, &address, -1);
         addresses += len;
     }
+    vec_each (line, &b->lines) (*line)->is_configured = true;
     return b;
 }
 

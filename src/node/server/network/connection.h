@@ -115,7 +115,8 @@ struct connection {
     /* network/arrivals */
     bool has_arrived;
     uint8_t answers_watched;
-    struct stay *stay; /* owned; may be NULL */
+    struct stay *stay;                 /* owned; may be NULL */
+    struct arrived_host *arrived_host; /* which counts this connection; may be NULL */
     /* network/lost_route: its latest run of requests for leaders or a coordinator; monotonic */
     int64_t lookups, first_lookup_ms, last_lookup_ms;
 };

@@ -24,6 +24,13 @@ struct fetch_wait *fetch_wait_begin(struct request *r, struct replica **replicas
 void fetch_wait_signal(struct fetch_wait *w);
 /* For the metrics: it also waits for n partitions that signal it by a due list. */
 void fetch_wait_count_others(struct fetch_wait *w, int n);
+/* A request's max_wait_ms, up to ten minutes. A fetch that waits holds its metadata image, and its connection
+ * never counts as idle. */
+static inline int32_t fetch_wait_bounded_ms(int32_t asked_ms) {
+    enum { LONGEST_MS = 10 * 60 * 1000 };
+    if (asked_ms < 0) return 0;
+    return asked_ms < LONGEST_MS ? asked_ms : LONGEST_MS;
+}
 /* Moves its time limit. If the former one has passed, it continues to wait. */
 void fetch_wait_until(struct fetch_wait *w, int64_t until);
 /* The client may be gone: no fetch of the connection waits beyond `until` (monotonic ms), now or later. */

@@ -66,6 +66,7 @@ struct move {
 
 struct preferred {
     struct logdir *dir;
+    int64_t asked_ms; /* monotonic */
     char name[];
 };
 
@@ -363,20 +364,31 @@ static bool any_offline(const struct node *n) {
     return false;
 }
 
-struct logdir *mover_preferred(struct mover *m, const char *name) {
-    const struct preferred *p = hashmap_get(&m->preferred, name, strlen(name));
-    return p ? p->dir : NULL;
+struct logdir *mover_take_preferred(struct mover *m, const char *name) {
+    struct preferred *p = hashmap_del(&m->preferred, name, strlen(name));
+    struct logdir *dir = p ? p->dir : NULL;
+    free(p);
+    return dir;
+}
+
+static void forget_oldest_preference(struct mover *m) {
+    const struct preferred *oldest = NULL;
+    hashmap_each (const struct preferred, p, &m->preferred)
+        if (!oldest || p->asked_ms < oldest->asked_ms) oldest = p;
+    if (oldest) mover_take_preferred(m, oldest->name);
 }
 
 static void prefer(struct mover *m, struct kstr topic, int32_t partition, struct logdir *d) {
     char *name = xasprintf("%.*s-%d", (int)topic.len, topic.s, partition);
     struct preferred *p = hashmap_get(&m->preferred, name, strlen(name));
-    if (!p && m->preferred.count < PREFERRED_MAX) {
+    if (!p) {
+        if (m->preferred.count == PREFERRED_MAX) forget_oldest_preference(m);
         p = xcalloc(1, sizeof *p + strlen(name) + 1);
         memcpy(p->name, name, strlen(name) + 1);
         hashmap_put(&m->preferred, p->name, strlen(name), p);
     }
-    if (p) p->dir = d;
+    p->dir = d;
+    p->asked_ms = clock_mono_ms();
     free(name);
 }
 

@@ -32,8 +32,8 @@ void mover_load(struct mover *m);
 /* One partition of AlterReplicaLogDirs; returns a Kafka error code. Naming the directory that the partition
  * is already in ends a move elsewhere. */
 int16_t mover_move(struct mover *m, struct kstr topic, int32_t partition, struct kstr path);
-/* The directory that was requested for the partition before it existed, or NULL. */
-struct logdir *mover_preferred(struct mover *m, const char *name);
+/* The directory that was requested for the partition before it existed, or NULL. Forgets the request. */
+struct logdir *mover_take_preferred(struct mover *m, const char *name);
 /* The limit of bytes a second may have changed. */
 void mover_reconfigure(struct mover *m, const struct config *c);
 /* A log directory has failed. What a move has copied of a log in it is kept, and takes the log's place if it

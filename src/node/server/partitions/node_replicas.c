@@ -140,7 +140,7 @@ static struct log *open_log(void *arg, const struct replica_topic *t, int32_t in
             name, uuid_format(directory, id));
         return NULL;
     }
-    struct logdir *d = mover_preferred(n->partitions->mover, name);
+    struct logdir *d = mover_take_preferred(n->partitions->mover, name);
     if (!d || logdir_is_offline(d)) d = choose_directory(n, directory);
     int err = d ? logdir_create_log(d, t->name, index, &t->id, t->config, &log) : OE_OFFLINE;
     if (err) LOG_ERROR("storage", "%s: no log: %s", name, oerr_text(err));

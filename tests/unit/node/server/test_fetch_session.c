@@ -262,6 +262,16 @@ static bool is_watched(struct fetch_watches *all, struct fetch_watch **held, int
     return *held != NULL;
 }
 
+static void dead_sessions_give_up_their_partitions(void **state) {
+    struct fixture f;
+    setup(&f, 100);
+    assert_int_not_equal(make(&f, 4, 0), 0);
+    assert_int_not_equal(make(&f, 4, 0), 0);
+    assert_int_equal(make(&f, 8, EVICTION_MS), 0);
+    assert_int_not_equal(make(&f, 8, EVICTION_MS + 1), 0);
+    teardown(&f);
+}
+
 static void watches_are_bounded_and_give_back_unused_room(void **state) {
     struct node node = {0};
     struct fetch_watches *all = fetch_watches_create(&node, ITEMS, 7);
@@ -289,6 +299,7 @@ int main(void) {
         cmocka_unit_test(the_partitions_of_all_sessions_are_bounded),
         cmocka_unit_test(forgetting_all_ends_the_session),
         cmocka_unit_test(a_partition_twice_is_one),
+        cmocka_unit_test(dead_sessions_give_up_their_partitions),
         cmocka_unit_test(watches_are_bounded_and_give_back_unused_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

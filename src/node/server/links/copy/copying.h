@@ -197,6 +197,7 @@ struct upstream {
 
     /* Metadata requests. */
     VEC(struct client_address) addresses;
+    int configured_n;               /* the first addresses are the bootstrap servers */
     int address_at, next_listed_at; /* the one that is asked; the next one that its last answer has listed */
     int64_t chosen_ms;              /* since when that one is asked */
     struct channel *channel;

@@ -134,10 +134,18 @@ static bool is_same_address(const struct client_address *a, const struct client_
     return a->port == b->port && !strcmp(a->host, b->host);
 }
 
-/* Returns its index, or -1 if there are too many. */
-static int add_address(struct upstream *u, const struct client_address *address) {
+/* Returns its index, or -1 if there are too many. It replaces `former`, unless that is NULL, configured or in
+ * use: each dead address costs a timeout after a failure. */
+static int add_address(struct upstream *u, const struct client_address *address,
+                       const struct client_address *former) {
     for (int i = 0; i < u->addresses.n; i++)
         if (is_same_address(&u->addresses.at[i], address)) return i;
+
+    for (int i = u->configured_n; former && i < u->addresses.n; i++) {
+        if (i == u->address_at || !is_same_address(&u->addresses.at[i], former)) continue;
+        u->addresses.at[i] = *address;
+        return i;
+    }
     if (u->addresses.n == BROKERS_MAX) return -1;
 
     vec_push(&u->addresses, *address);
@@ -151,7 +159,7 @@ static void add_addresses(struct upstream *u, const char *list) {
     while (*(list += strspn(list, ", "))) {
         size_t len = strcspn(list, ", ");
         struct client_address address;
-        if (!client_address_parse(list, len, &address)) add_address(u, &address);
+        if (!client_address_parse(list, len, &address)) add_address(u, &address, NULL);
         list += len;
     }
 }
@@ -161,10 +169,10 @@ static void take_broker(struct upstream *u, const struct metadata_response_metad
     if (broker->host.len <= 0 || broker->host.len >= CLIENT_HOST_MAX) return;
     memcpy(address.host, broker->host.s, (size_t)broker->host.len);
 
-    int at = add_address(u, &address);
+    struct session *s = upstream_session(u, broker->node_id);
+    int at = add_address(u, &address, s ? &s->address : NULL);
     if (at >= 0 && turn_of(u, at) < turn_of(u, u->next_listed_at)) u->next_listed_at = at;
 
-    struct session *s = upstream_session(u, broker->node_id);
     if (!s && u->sessions.n == BROKERS_MAX) return;
     if (!s) {
         s = session_create(u, broker->node_id);
@@ -439,6 +447,7 @@ bool upstream_configure(struct upstream *u, const struct link_config *link, stru
     u->link = *link;
 
     add_addresses(u, link->source);
+    if (is_new) u->configured_n = u->addresses.n;
     add_addresses(u, link->brokers);
     if (new_login) renew_security(u, "the link has new properties");
 

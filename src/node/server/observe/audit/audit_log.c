@@ -197,7 +197,10 @@ bool audit_log_watches(const struct audit_log *log, struct kstr topic) {
 bool audit_log_is_first(struct audit_log *log, uint64_t hash) {
     mutex_lock(&log->lock);
     bool is_first = !hashmap_get(&log->seen, &hash, sizeof hash);
-    if (is_first && log->seen.count < SEEN_MAX) {
+    if (is_first) {
+        /* Those that still write are then audited once more. */
+        if (log->seen.count == SEEN_MAX) hashmap_free_with_values(&log->seen);
+
         uint64_t *kept = xmalloc(sizeof *kept);
         *kept = hash;
         hashmap_put(&log->seen, kept, sizeof *kept, kept);

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "api/init_producer_id.h"
+#include "base/assert.h"
 #include "base/hashmap.h"
 #include "base/io/clock.h"
 #include "base/io/net/socket.h"
@@ -27,7 +28,7 @@
 #include "node/server/observe/events/event_log.h"
 
 enum {
-    HOSTS_MAX = 4096,
+    HOSTS_MAX = 4096, /* without an open connection; then the one that has left first is forgotten */
     WATCHES_MAX = 256,
     ANSWERS_WATCHED = 250, /* per connection */
     RETRIES = 2,
@@ -56,6 +57,8 @@ struct arrived_host {
     int64_t heard_ms;          /* monotonic */
     int64_t first_ms, last_ms; /* monotonic: when it was heard on a connection that had arrived */
     int local_port;
+    int connections;                    /* that have arrived, and are open */
+    struct arrived_host *older, *newer; /* among the hosts that have left */
     char key[KEY_TEXT];
 };
 
@@ -65,6 +68,8 @@ struct arrivals {
     int64_t began_ms; /* monotonic */
     struct mutex lock;
     struct hashmap hosts; /* "listener host" and "listener " → struct arrived_host, owned */
+    struct arrived_host *first_left, *last_left;
+    int left_n;
     int64_t next_turn_ms;
     struct watch **watches;
     int watches_n;
@@ -99,7 +104,7 @@ static size_t key_of(char key[KEY_TEXT], struct kstr listener, struct kstr host)
 /* host "": any. */
 static bool has(const struct arrivals *a, struct kstr listener, struct kstr host) {
     char key[KEY_TEXT];
-    return a->hosts.count >= HOSTS_MAX || hashmap_get(&a->hosts, key, key_of(key, listener, host));
+    return hashmap_get(&a->hosts, key, key_of(key, listener, host)) != NULL;
 }
 
 /* Has the host shown that it can reach the advertised address? A client that ran before this broker started
@@ -108,23 +113,54 @@ static bool has(const struct arrivals *a, struct kstr listener, struct kstr host
 static bool has_found_address(const struct arrivals *a, struct kstr listener, struct kstr host) {
     char key[KEY_TEXT];
     const struct arrived_host *arrived = hashmap_get(&a->hosts, key, key_of(key, listener, host));
-    if (!arrived) return a->hosts.count >= HOSTS_MAX;
+    if (!arrived) return false;
 
     bool was_early = arrived->first_ms - a->began_ms < RECONNECT_MS;
     bool was_brief = arrived->last_ms - arrived->first_ms < BRIEF_MS;
     return !was_early || !was_brief || clock_mono_ms() - arrived->last_ms < BRIEF_MS;
 }
 
-static void remember(struct arrivals *a, const struct connection *c, struct kstr listener, struct kstr host) {
-    if (has(a, listener, host)) return;
+static void unlist_left(struct arrivals *a, struct arrived_host *host) {
+    ASSERT(!host->connections && a->left_n > 0);
+    *(host->older ? &host->older->newer : &a->first_left) = host->newer;
+    *(host->newer ? &host->newer->older : &a->last_left) = host->older;
+    a->left_n--;
+}
 
-    struct socket_peer local;
-    socket_local(c->stream.fd, &local);
+/* Counts the connection for the host. */
+static struct arrived_host *remember(struct arrivals *a, const struct connection *c, struct kstr listener,
+                                     struct kstr host) {
+    char key[KEY_TEXT];
+    struct arrived_host *arrived = hashmap_get(&a->hosts, key, key_of(key, listener, host));
+    if (arrived && !arrived->connections) unlist_left(a, arrived);
 
-    struct arrived_host *arrived = xmalloc(sizeof *arrived);
-    arrived->local_port = local.port;
-    arrived->heard_ms = arrived->first_ms = arrived->last_ms = clock_mono_ms();
-    hashmap_put(&a->hosts, arrived->key, key_of(arrived->key, listener, host), arrived);
+    if (!arrived) {
+        struct socket_peer local;
+        socket_local(c->stream.fd, &local);
+
+        arrived = xcalloc(1, sizeof *arrived);
+        arrived->local_port = local.port;
+        arrived->heard_ms = arrived->first_ms = arrived->last_ms = clock_mono_ms();
+        hashmap_put(&a->hosts, arrived->key, key_of(arrived->key, listener, host), arrived);
+    }
+    arrived->connections++;
+    return arrived;
+}
+
+static void note_departure(struct arrivals *a, struct arrived_host *host) {
+    ASSERT(host->connections > 0);
+    if (--host->connections) return;
+
+    host->older = a->last_left;
+    host->newer = NULL;
+    *(a->last_left ? &a->last_left->newer : &a->first_left) = host;
+    a->last_left = host;
+    if (++a->left_n <= HOSTS_MAX) return;
+
+    struct arrived_host *oldest = a->first_left;
+    unlist_left(a, oldest);
+    hashmap_del(&a->hosts, oldest->key, strlen(oldest->key));
+    free(oldest);
 }
 
 bool arrivals_have(struct arrivals *a, struct kstr listener, struct kstr host) {
@@ -334,8 +370,8 @@ void arrivals_see(struct request *r, const void *body) {
     c->has_arrived = true;
     mutex_lock(&a->lock);
     bool is_new = !has_found_address(a, listener, host);
-    remember(a, c, listener, host);
-    remember(a, c, listener, KSTR(""));
+    c->arrived_host = remember(a, c, listener, host);
+    if (!has(a, listener, KSTR(""))) remember(a, c, listener, KSTR("")); /* which never leaves */
     hear_host(a, c, "");
     hear_host(a, c, c->peer.host);
     for (int i = 0; is_new && i < a->watches_n; i++) {
@@ -459,6 +495,12 @@ bool arrivals_have_timer(const struct connection *c) { return c->stay && heap_ha
 void arrivals_end(struct connection *c) {
     if (c->stay) loop_timer_cancel(c->net->loop, &c->stay->timer);
     free(c->stay);
+    if (!c->arrived_host) return;
+
+    struct arrivals *a = c->net->node->network->arrivals;
+    mutex_lock(&a->lock);
+    note_departure(a, c->arrived_host);
+    mutex_unlock(&a->lock);
 }
 
 /* ---- life ---- */

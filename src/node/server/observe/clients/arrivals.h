@@ -54,7 +54,7 @@ void arrivals_end(struct connection *c);
 /* Does a timer on the connection's loop still run for it? */
 bool arrivals_have_timer(const struct connection *c);
 
-/* Has the host arrived here? Also true if there are too many hosts to tell, or `a` is NULL. */
+/* Has the host arrived here? One that has left long ago may be forgotten. True if `a` is NULL. */
 bool arrivals_have(struct arrivals *a, struct kstr listener, struct kstr host);
 /* Loop thread: the connection is active. Once in each period of ARRIVAL_HEARD_MS is enough. */
 void arrivals_hear(const struct connection *c);

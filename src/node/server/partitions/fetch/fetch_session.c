@@ -205,6 +205,18 @@ static bool make_room(struct fetch_sessions *c, int64_t now, int32_t items_n) {
     return true;
 }
 
+/* The sessions of clients that have gone may hold all items long before they hold all slots. */
+static bool make_room_for_items(struct fetch_sessions *c, int64_t now, int32_t items_n) {
+    while (c->items_n + items_n > c->items_max) {
+        struct fetch_session *s = least_recently_used(c, now);
+        if (!s || now - s->used_ms <= c->eviction_ms) return false;
+
+        cache_remove(c, s);
+        c->evictions++;
+    }
+    return true;
+}
+
 void fetch_sessions_destroy(struct fetch_sessions *s) {
     while (cache_oldest(s)) cache_remove(s, cache_oldest(s));
     heap_free(&s->by_age);
@@ -421,7 +433,7 @@ int fetch_context_begin(struct fetch_sessions *cache, struct fetch_session **hel
 int32_t fetch_context_keep(struct fetch_sessions *cache, struct fetch_context *c, bool uses_ids,
                            int64_t now_ms) {
     mutex_lock(&cache->lock);
-    if (cache->items_n + c->items_n > cache->items_max || !make_room(cache, now_ms, c->items_n)) {
+    if (!make_room_for_items(cache, now_ms, c->items_n) || !make_room(cache, now_ms, c->items_n)) {
         mutex_unlock(&cache->lock);
         return 0;
     }
