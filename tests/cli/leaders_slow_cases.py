@@ -9,6 +9,7 @@ from typing import Any
 from lib import grants
 from lib.case import case, check, equal, main, wait_for
 from lib.nodes import BOTH, Nodes
+from lib.records import batch
 
 SECONDS = 60
 
@@ -110,6 +111,33 @@ def maintenance_is_refused_where_the_broker_is_needed() -> None:
         check("there is no broker 9" in cluster.ottla("cluster maintenance start 9", status=1), "a wrong id")
         check("there is no broker 9" in cluster.ottla("cluster maintenance stop 9", status=1), "a wrong id")
         check("start or stop" in cluster.ottla("cluster maintenance begin 2", status=2), "a wrong word")
+
+
+@case(seconds=300, needs=())
+def a_handover_holds_up_no_other_partition() -> None:
+    with Cluster(BOTH, "broker", "broker", broker_session_timeout_ms=60000) as cluster:
+        cluster.ottla("topic create logs --assignment 1:3")
+        cluster.ottla("topic create moving --assignment 1:2")
+        cluster.in_sync(cluster[1], "logs", 2)
+        cluster[3].freeze()
+
+        racks = [{"name": "ottla.leader.racks", "configOperation": 0, "value": "b"}]
+        cluster[1].ask("IncrementalAlterConfigs", 1, resources=[{"resourceType": 2, "resourceName": "moving", "configs": racks}])
+        wait_for(lambda: cluster[1].partitions("moving")[0]["leaderId"] == 2, "the handover", SECONDS)
+
+        data = [{"name": "logs", "partitionData": [{"index": 0, "records": batch([b"x"])}]}]
+        answer = cluster[1].ask("Produce", 9, acks=1, timeoutMs=100, topicData=data)
+        equal(answer["responses"][0]["partitionResponses"][0]["errorCode"], 0, "acks=1 while the follower stands still")
+
+
+@case(seconds=300, needs=())
+def the_balancer_frees_its_lock_after_moving_its_coordinator() -> None:
+    with Cluster(BOTH, BOTH, BOTH) as cluster:
+        cluster.ottla("cluster balance")
+        cluster.ottla("reassign apply __consumer_offsets:0=3,1,2 __consumer_offsets:1=3,2,1 __consumer_offsets:2=3,2,1")
+        wait_for(lambda: cluster.ottla("cluster elect") and cluster.leaders() == {3}, "broker 3 to lead", SECONDS)
+        cluster.ottla("cluster balance --tolerance 1")
+        cluster.ottla("cluster balance --tolerance 1 --wait 5")
 
 
 @case(seconds=300, needs=())

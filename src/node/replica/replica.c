@@ -436,8 +436,10 @@ bool replica_takes_acks_all(const struct replica *p) {
 }
 
 bool replica_holds_acks_1(const struct replica *p) {
-    return p->isr_n > 1 && atomic_load_explicit(&p->all->hands_over, memory_order_relaxed) &&
-           replica_enough_in_sync(p);
+    int64_t until_ms = atomic_load_explicit(&p->handover_until_ms, memory_order_relaxed);
+    bool hands_over = atomic_load_explicit(&p->all->hands_over, memory_order_relaxed) ||
+                      (until_ms && clock_mono_ms() < until_ms);
+    return hands_over && p->isr_n > 1 && replica_enough_in_sync(p);
 }
 
 void replica_move_mark(struct replica *p) {

@@ -127,6 +127,8 @@ struct replica {
     struct fetch_positions *fetch_positions; /* owned; may be NULL */
     struct first_fetches *first_fetches;     /* likewise */
     int64_t acks_1_end; /* after the last record that this process has taken with acks=1; 0: there is none */
+    /* Monotonic: another replica is expected to take over before then; 0: none is. Without the lock. */
+    _Atomic int64_t handover_until_ms;
     struct offset_times watermark_times;
     /* since when the high watermark has been behind the log end, by offset_times_now; 0: it is not behind */
     int64_t watermark_held_ms;

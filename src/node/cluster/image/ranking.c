@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/search.h"
-#include "node/cluster/image/delta.h"
 
 static const struct config_set *keys_of_all_brokers(const struct image *image) {
     return image_configs(image, CONFIG_BROKER, "", 0);
@@ -97,41 +96,4 @@ int32_t ranking_demoted_by(const char *key) {
 bool ranking_has_same_racks(const struct config_set *a, const struct config_set *b) {
     const char *one = config_set_get(a, LEADER_RACKS_KEY), *other = config_set_get(b, LEADER_RACKS_KEY);
     return one && other ? !strcmp(one, other) : one == other;
-}
-
-static bool has_more_demotions(const struct config_set *keys, const struct config_set *than) {
-    for (int32_t i = 0; keys && i < keys->n; i++)
-        if (ranking_demoted_by(keys->entries[i].name) >= 0 && !config_set_get(than, keys->entries[i].name))
-            return true;
-    return false;
-}
-
-static bool changes_ranks(const struct config_change *c, const struct image *before) {
-    bool is_of_all_brokers = c->type == CONFIG_BROKER && !*c->resource;
-    if (is_of_all_brokers &&
-        (has_more_demotions(c->before, c->after) || has_more_demotions(c->after, c->before)))
-        return true;
-
-    /* A new topic begins with the right leaders. */
-    bool is_of_old_topic =
-        c->type == CONFIG_TOPIC && image_topic_by_name(before, c->resource, strlen(c->resource));
-    return (is_of_all_brokers || is_of_old_topic) && !ranking_has_same_racks(c->before, c->after);
-}
-
-static bool outranks_broker(struct topic_change *t, const struct image *image, int32_t broker) {
-    struct ranking ranking = ranking_of_topic(image, t->after);
-    vec_each (p, &t->partitions)
-        if (p->after->leader == broker &&
-            ranking_outranks_leader(&ranking, broker, p->after->isr, p->after->isr_n))
-            return true;
-    return false;
-}
-
-bool ranking_foresees_handover(const struct image_delta *delta, int32_t broker) {
-    for (int32_t i = 0; i < delta->configs_n; i++)
-        if (changes_ranks(&delta->configs[i], delta->before)) return true;
-
-    for (struct topic_change *t = delta->topics; t < delta->topics + delta->topics_n; t++)
-        if (t->after && t->partitions.n > 0 && outranks_broker(t, delta->after, broker)) return true;
-    return false;
 }

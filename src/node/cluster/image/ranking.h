@@ -7,8 +7,6 @@
 #include "kafka/config/slow_mark.h"
 #include "node/cluster/image/image.h"
 
-struct image_delta;
-
 struct ranking {
     const struct image *image;
     const struct config_set *demotions; /* the keys of all brokers; NULL: nobody is slow or in maintenance */
@@ -30,8 +28,6 @@ bool ranking_outranks_leader(const struct ranking *r, int32_t leader, const int3
 int32_t ranking_demoted_by(const char *key);
 /* Either may be NULL. */
 bool ranking_has_same_racks(const struct config_set *a, const struct config_set *b);
-/* May the controller answer this change by moving leaderships of the broker? */
-bool ranking_foresees_handover(const struct image_delta *delta, int32_t broker);
 
 bool image_has_in_maintenance(const struct image *image, int32_t broker);
 struct slow_mark image_slow_mark(const struct image *image, int32_t broker);

@@ -32,6 +32,7 @@
 #include "node/server/partitions/delay_reporter.h"
 #include "node/server/partitions/fetch/fetch_watch.h"
 #include "node/server/partitions/flush_notes.h"
+#include "node/server/partitions/handover_notice.h"
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/node_replicas.h"
 #include "node/server/partitions/partitions.h"
@@ -58,6 +59,7 @@ static void publish_to_replicas(struct node *n, const struct image_delta *delta,
     reconfigure_replicas(n, delta, new_defaults, true);
     replicas_apply(n->partitions->replicas, delta);
     reconfigure_replicas(n, delta, new_defaults, false);
+    handover_notice_apply(n, delta);
 }
 
 /* The new leader was neither in sync nor eligible (PartitionRegistration.electionWasClean). It is then alone

@@ -30,7 +30,7 @@
 enum {
     ROUND_MS = 1000,
     CALL_MS = 3000,
-    NOTICE_KEPT_MS = 7000, /* from the first sign of a handover until it has happened */
+    NOTICE_KEPT_MS = 6000, /* from the notice of a handover until the mark has surely arrived */
     PULSE_MS = 70,         /* not in step with the 100 ms in which Linux throttles a container */
 };
 
@@ -61,7 +61,7 @@ struct delay_reporter {
     bool is_exempt;     /* by its setting */
     bool has_marks;     /* that it heeds */
     bool is_suspected;  /* by the last answer */
-    int64_t noticed_ms; /* when a handover was last announced or foreseen; 0: never */
+    int64_t noticed_ms; /* when an answer last announced a handover; 0: never */
     int32_t deaf_epoch; /* the quorum's epoch in which the controller does not know the request; -1: none */
 
     struct controller_call call;
@@ -114,17 +114,10 @@ static bool reads_as_exempt(struct node *n) {
     return !avoids;
 }
 
-/* A later round ends it. */
-static void expect_handover(struct delay_reporter *r) {
-    r->noticed_ms = clock_mono_ms();
-    slow_followers_set_handover(r->node->partitions->replicas, true);
-}
-
 static void pass_marks_on(struct delay_reporter *r, const struct image *image) {
     struct replicas *replicas = r->node->partitions->replicas;
     bool had_marks = r->has_marks;
     bool hands_over = r->noticed_ms && clock_mono_ms() - r->noticed_ms < NOTICE_KEPT_MS;
-    hands_over |= image_has_in_maintenance(image, r->node->id);
     r->is_exempt = reads_as_exempt(r->node);
     r->has_marks = !r->is_exempt && image_has_slow_marks(image) && is_in_force(r, image);
 
@@ -237,7 +230,9 @@ static void on_answered(struct controller_call *call, int err, const void *respo
     r->has_had_answer = true;
 
     r->is_suspected = answer->is_suspected;
-    if (answer->hands_over) expect_handover(r);
+    if (!answer->hands_over) return;
+    r->noticed_ms = clock_mono_ms();
+    slow_followers_set_handover(r->node->partitions->replicas, true);
 }
 
 static void send_report(struct delay_reporter *r, bool is_busy, int64_t now_ms) {
@@ -306,7 +301,6 @@ static void begin_rounds(struct delay_reporter *r, const struct image *image) {
 }
 
 void delay_reporter_apply(struct delay_reporter *r, const struct image_delta *delta) {
-    if (r->measured_ms && ranking_foresees_handover(delta, r->node->id)) expect_handover(r);
     if (!delta->brokers_changed && !delta->configs_n) return;
 
     bool had_marks = r->has_marks;

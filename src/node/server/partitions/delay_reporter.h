@@ -1,6 +1,5 @@
 /* Reports to the controller whom this broker has waited for unusually long, which may be itself (R-135). It
- * also tells the replicas which brokers the controller has marked as slow, and when their leaderships are
- * about to move. Control thread. */
+ * also tells the replicas which brokers the controller has marked as slow. Control thread. */
 #ifndef OTTLA_NODE_SERVER_PARTITIONS_DELAY_REPORTER_H
 #define OTTLA_NODE_SERVER_PARTITIONS_DELAY_REPORTER_H
 
