@@ -3,12 +3,14 @@
 
 #include <stdio.h>
 
+#include "base/id_list.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "cli/admin.h"
 #include "cli/output.h"
 #include "cli/records/kafka.h"
 #include "cli/time_options.h"
+#include "client/admin/send.h"
 #include "client/balance/balancer.h"
 
 enum {
@@ -47,11 +49,23 @@ static int parse_excluded(const struct cli *c, struct admin *a, int32_t **ids, i
     return 0;
 }
 
+/* A mistyped id would leave the intended broker unprotected. */
+static void warn_of_absent(struct admin *a, const int32_t *excluded, int32_t excluded_n) {
+    const int32_t *nodes;
+    int n;
+    if (!excluded_n || admin_try_nodes(a, &nodes, &n)) return;
+
+    for (int32_t i = 0; i < excluded_n; i++)
+        if (!id_list_has(nodes, n, excluded[i]))
+            cli_note(arena_printf(&a->arena, "--exclude-brokers: broker %d does not exist, or is down",
+                                  excluded[i]));
+}
+
 static void print_progress(const char *line) { fprintf(stderr, "%s\n", line); }
 
 static void print_uneven(void) {
-    puts("some loads stay uneven: racks, full or unequal disks, cordoned brokers or large partitions can "
-         "cause that");
+    puts("some loads stay uneven: racks, ottla.leader.racks, full or unequal disks, cordoned brokers or "
+         "large partitions can cause that");
 }
 
 static void print_result(const struct cli *c, const struct balance_result *r) {
@@ -145,6 +159,7 @@ int cluster_balance(struct cli *c) {
     if (!status) status = parse_excluded(c, &a, &excluded, &o.excluded_n);
     if (status) goto out;
 
+    warn_of_absent(&a, excluded, o.excluded_n);
     o.excluded = excluded;
     if (is_dry)
         status = preview(c, &a, &o);

@@ -1,7 +1,9 @@
 /* ottla cluster maintenance start|stop. */
 #include "client/admin/maintenance.h"
 
+#include <signal.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "cli/admin.h"
 #include "cli/manage/cluster.h"
@@ -14,8 +16,17 @@ static void begin_json(struct json *j, int32_t broker, bool is_on) {
     json_bool(j, "maintenance", is_on);
 }
 
+static void on_interrupt(int number) {
+    static const char text[] =
+        "ottla: interrupted; the broker may be in maintenance by now. Repeat the command, "
+        "or end that with `ottla cluster maintenance stop`\n";
+    (void)!write(STDERR_FILENO, text, sizeof text - 1);
+    _exit(128 + number);
+}
+
 static int start_maintenance(const struct cli *c, struct admin *a, int32_t broker) {
     struct maintenance_start result;
+    sigaction(SIGINT, &(struct sigaction){.sa_handler = on_interrupt}, NULL);
     if (maintenance_start(a, broker, cli_has(c, "force"), &result)) return CLI_FAILED;
     cli_note(result.danger);
     cli_note(result.warning);
@@ -34,6 +45,7 @@ static int start_maintenance(const struct cli *c, struct admin *a, int32_t broke
     if (result.kept > 0)
         printf("it still leads %s, for which no other replica is ready\n",
                format_count(count, result.kept, "partition"));
+    if (!result.danger) puts("it can be stopped now: writes and the quorum go on without it");
     printf("when you are done: ottla cluster maintenance stop %d\n", broker);
     return 0;
 }

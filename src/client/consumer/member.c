@@ -309,6 +309,8 @@ static int64_t on_beaten(struct member *m, struct admin *a) {
     return between_beats(m);
 }
 
+static int16_t leave_error(const void *r) { return ((const struct leave_group_response *)r)->error_code; }
+
 void member_remove(struct admin *a, const char *group, struct kstr id) {
     struct leave_group_request_member_identity who;
     struct leave_group_request request;
@@ -323,7 +325,8 @@ void member_remove(struct admin *a, const char *group, struct kstr id) {
                                          .target = CLIENT_GROUP,
                                          .name = group,
                                          .request = &request,
-                                         .response = &r});
+                                         .response = &r,
+                                         .error = leave_error});
 }
 
 /* ---- steps ---- */
