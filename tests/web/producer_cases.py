@@ -168,6 +168,14 @@ def transactions(**settings):
         wait_for(lambda: [stored(nodes[1], p) for p in (0, 1)] == [[0, 2, 8, 10, 14], [1, 3, 9, 11, 15]], "the committed keys")
         equal(stored(nodes[1], 0, "read_uncommitted"), [0, 2, 4, 6, 8, 10, 12, 14], "all keys")
 
+        # It forgets the topics that it has not used for long, and with them its sequences.
+        equal(producer.tell("remember 1000"), "1001", "the topics that it knows")
+        producer.do("begin")
+        producer.write(16, 1)
+        producer.do("commit")
+        equal(producer.tell("remember 0"), "1", "the topics that it has kept")
+        wait_for(lambda: stored(nodes[1], 0)[-1] == 16, "the record with a new sequence")
+
 
 @case(seconds=120, needs=())
 def commit_and_abort():

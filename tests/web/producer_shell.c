@@ -2,13 +2,16 @@
  *
  * Each line of input is "begin", "commit", "abort" or "write TOPIC PARTITIONS FIRST COUNT BYTES". Record n
  * has the key n, a value of that many bytes, and the partition n mod PARTITIONS. The answer is a line with
- * the name of the error, and for a write each record's offset. */
+ * the name of the error, and for a write each record's offset.
+ *
+ * "remember N" makes up N topics, and then lets the metadata of all topics expire. It answers how many the
+ * producer has. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/io/clock.h"
 #include "base/mem.h"
-#include "client/producer/producer.h"
+#include "client/producer/state.h"
 #include "kafka/wire/kerr.h"
 
 enum { TIMEOUT_MS = 60000, MEMORY = 64 << 20 };
@@ -40,6 +43,16 @@ static void write_numbered(struct producer *producer, char *arguments) {
     free(records);
 }
 
+static void remember_topics(struct producer *producer, long n) {
+    for (long i = 0; i < n; i++) {
+        char name[32];
+        snprintf(name, sizeof name, "former-%ld", i);
+        producer_find_topic(producer, kstr_of(name));
+    }
+    vec_each (topic, &producer->topics) topic->expires_ms = 0;
+    printf("%d\n", producer->topics.n);
+}
+
 int main(int argc, char **argv) {
     struct client *client;
     if (argc < 2 || client_create(&(struct client_options){argv[1], "shell", TIMEOUT_MS, MEMORY}, &client))
@@ -51,6 +64,7 @@ int main(int argc, char **argv) {
         if (!strcmp(line, "commit\n")) puts(kerr_name(producer_commit(producer)));
         if (!strcmp(line, "abort\n")) puts(kerr_name(producer_abort(producer)));
         if (!strncmp(line, "write ", 6)) write_numbered(producer, line + 6);
+        if (!strncmp(line, "remember ", 9)) remember_topics(producer, strtol(line + 9, NULL, 10));
     }
 
     producer_destroy(producer);

@@ -41,11 +41,13 @@ struct producer *producer_create(struct client *client, const struct producer_op
     return p;
 }
 
+static void free_topic(struct producer_topic *topic) {
+    free(topic->name);
+    vec_free(&topic->partitions);
+}
+
 static void forget_topics(struct producer *p) {
-    vec_each (topic, &p->topics) {
-        free(topic->name);
-        vec_free(&topic->partitions);
-    }
+    vec_each (topic, &p->topics) free_topic(topic);
     vec_free(&p->topics);
 }
 
@@ -92,6 +94,26 @@ struct producer_topic *producer_find_topic(struct producer *p, struct kstr name)
     memcpy(copy, name.s, (size_t)name.len);
     vec_push(&p->topics, (struct producer_topic){.name = copy});
     return &p->topics.at[p->topics.n - 1];
+}
+
+/* A transactional producer may forget only between transactions. It keeps the topics that it has written to
+ * within the age of their metadata, since it may serve more than TOPICS_MAX in turn. */
+static void forget_unused_topics(struct producer *p) {
+    ASSERT(p->transaction == TRANSACTION_NONE);
+    if (p->topics.n < TOPICS_MAX || p->topics.n < 2 * p->topics_kept) return;
+
+    int64_t now_ms = clock_mono_ms();
+    p->topics_kept = 0;
+    vec_each (topic, &p->topics) {
+        if (topic->expires_ms > now_ms)
+            p->topics.at[p->topics_kept++] = *topic;
+        else
+            free_topic(topic);
+    }
+
+    /* With a new epoch, sequences begin at 0 again. */
+    p->needs_id |= p->topics_kept < p->topics.n;
+    p->topics.n = p->topics_kept;
 }
 
 int16_t producer_update_topic(struct producer *p, struct producer_topic *topic,
@@ -236,6 +258,7 @@ int16_t producer_ensure_id(struct producer *p) {
 int16_t producer_begin(struct producer *p) {
     if (!p->options.transactional_id || p->transaction != TRANSACTION_NONE) return KERR_INVALID_TXN_STATE;
 
+    forget_unused_topics(p);
     int16_t code = producer_ensure_id(p);
     if (!code) p->transaction = TRANSACTION_OPEN;
     return code;

@@ -34,6 +34,7 @@ struct producer {
     struct client *client;
     struct producer_options options; /* owns its transactional id */
     VEC(struct producer_topic) topics;
+    int topics_kept;  /* by the last search for unused ones */
     uint32_t cluster; /* a hash of its id */
 
     int64_t id; /* NO_PRODUCER_ID: batches have no sequence */

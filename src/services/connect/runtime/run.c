@@ -15,7 +15,8 @@ enum {
     PAUSE_MS_MOST = 5000,
     MEMBER_WAIT_MS = 100,
     PUT_GRACE_MS = 2000,
-    TOLERATES_ALL = 1
+    TOLERATES_ALL = 1,
+    TOPICS_REMEMBERED = 10000, /* then it forgets them, and passes each on again */
 };
 
 /* A topic that the task has used. */
@@ -109,6 +110,7 @@ void connect_run_use_topic(struct connect_run *run, const char *topic) {
     if (used && used->removals == removals) return;
 
     if (!used) {
+        if (run->topics.count >= TOPICS_REMEMBERED) hashmap_free_with_values(&run->topics);
         used = xmalloc(sizeof *used + len + 1);
         memcpy(used->name, topic, len + 1);
         hashmap_put(&run->topics, used->name, len, used);

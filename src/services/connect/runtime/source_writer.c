@@ -11,6 +11,7 @@
 
 #include <stdio.h>
 
+#include "base/assert.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "kafka/wire/kerr.h"
@@ -20,8 +21,8 @@
 enum {
     SLICE_BYTES = 4 << 20,
     SLICE_BYTES_MAX = 512 << 20,
-    TOPICS_MAX = 10000,
-    RETRY_MS = 10000, /* how long one write is retried; the transaction does not last much longer */
+    TOPICS_REMEMBERED = 10000, /* then it forgets them, and asks again whether each exists */
+    RETRY_MS = 10000,          /* how long one write is retried; the transaction does not last much longer */
     WHERE_MAX = 320,
 };
 
@@ -70,10 +71,16 @@ static void clear_slice(struct connect_source_writer *writer) {
     arena_reset(&writer->run->admin.arena);
 }
 
-void connect_source_writer_destroy(struct connect_source_writer *writer) {
-    clear_slice(writer);
+static void forget_targets(struct connect_source_writer *writer) {
+    ASSERT(!writer->filled.n);
     hashmap_each (struct target, target, &writer->targets) free(target->topic);
     hashmap_free_with_values(&writer->targets);
+    writer->last = NULL;
+}
+
+void connect_source_writer_destroy(struct connect_source_writer *writer) {
+    clear_slice(writer);
+    forget_targets(writer);
     vec_free(&writer->filled);
     vec_free(&writer->is_left_out);
     arena_free(&writer->slice);
@@ -176,8 +183,6 @@ static int find_target(struct connect_source_writer *writer, const char *topic, 
 
     blame_producer(writer, fault);
     if (connect_topic_check_name(writer->run->worker, topic, &fault->error)) return OE_MALFORMED;
-    if (writer->targets.count >= TOPICS_MAX)
-        return connect_fail(&fault->error, OE_INVALID, "The task writes to more than %d topics", TOPICS_MAX);
 
     writer->last = xcalloc(1, sizeof *writer->last);
     writer->last->topic = xstrdup(topic);
@@ -245,6 +250,7 @@ static int write_batch(struct connect_source_writer *writer, const struct source
         int err = fill_slice(writer, batch, &i, now_ms, error);
         if (!err) err = send_slice(writer, error);
         clear_slice(writer);
+        if (writer->targets.count > TOPICS_REMEMBERED) forget_targets(writer);
         if (err) return err;
     }
 
