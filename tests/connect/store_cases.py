@@ -12,6 +12,7 @@ import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
+from lib import messages
 from lib.broker import Broker, ottla_binary
 from lib.case import ROOT, case, check, equal, main, run, wait_for
 from lib.dead_port import dead
@@ -95,7 +96,7 @@ class Story:
         # Connect writes the keys of a task in the order of a Java HashMap, and ottla adds a member to a file's offset, which
         # may change while the position stays.
         configs = [pair for pair in self.pairs(TOPICS["config"]) if not pair[0].startswith(AMONG_WORKERS)]
-        self.kept["configs"] = [[key, json.loads(value) if key.startswith("task-") else value] for key, value in configs]
+        self.kept["configs"] = [[key, json.loads(value) if value and key.startswith("task-") else value] for key, value in configs]
         positions = [[key, value and json.loads(value)["position"]] for key, value in self.pairs(TOPICS["offset"])]
         self.kept["offsets"] = [position for position, _ in itertools.groupby(positions)]
         return self.kept
@@ -140,6 +141,10 @@ def records_are_those_of_connect():
 
 
 def compare_with_connect(kept):
+    # Connect leaves the tasks' records of a deleted connector behind, with their passwords.
+    equal({key: value for key, value in dict(kept["configs"]).items() if value is not None}, {}, "what the deletions have left")
+    kept["configs"] = [[key, value] for key, value in kept["configs"] if value is not None or key.startswith(("connector-", "target-state-"))]
+
     for name, theirs in json.loads(RECORDS.read_text(encoding="ascii")).items():
         for our_item, their_item in zip(kept[name], theirs):
             equal(our_item, their_item, name)
@@ -180,6 +185,48 @@ def on_apache_kafka():
         webs = [stack.enter_context(ConnectWeb(broker.bootstrap, {**SETTINGS, "ottla.connect.allowed.paths": files})) for _ in range(3)]
         compare_with_connect(Story(webs[0], files).play())
         write_at_once(webs, TOPICS["config"])
+
+
+def live_keys(node: ConnectNode, kind: str) -> set[str]:
+    return {key for key, value in {r["key"]: r["value"] for r in node.records(TOPICS[kind])}.items() if value is not None}
+
+
+def create_file_source(node: ConnectNode, name: str) -> None:
+    pathlib.Path(node.path(name)).write_text("line\n", encoding="ascii")
+    node.create(name, {"connector.class": SOURCE, "file": node.path(name), "topic": name, **STRINGS})
+    node.wait_records(name, 1)
+
+
+@case(seconds=300, needs=())
+def a_deleted_source_leaves_nothing() -> None:
+    with ConnectNode(SETTINGS) as node:
+        for name in ("a", "a-0"):
+            create_file_source(node, name)
+        node.expect(202, "POST", route("a", "/restart?includeTasks=true"))
+        node.produce(TOPICS["config"], ['task-former-0|{"properties":{}}', 'commit-former|{"tasks":1}'], "-k", "|")
+
+        node.delete("a")
+        equal(live_keys(node, "config"), {"connector-a-0", "task-a-0-0", "commit-a-0"}, "the configurations")
+
+        reset = [ottla_binary(), "connector", "offsets", "a", "--reset", "--web", node.address, "-b", node.bootstrap]
+        equal(run(reset), "deleted the offsets that a had left\n", "the reset")
+        equal([json.loads(key)[0] for key in live_keys(node, "offset")], ["a-0"], "the offsets")
+        node.expect(404, "DELETE", route("a", "/offsets"))
+
+
+@case(seconds=300, needs=())
+def statuses_do_not_outlive_their_subjects() -> None:
+    with ConnectNode(SETTINGS) as node:
+        create_file_source(node, "a")
+        node.web.create("idle")
+        kept = {"status-topic-idle:connector-a", "status-warnings-0-a"}
+        left_over = {"status-topic-deleted:connector-a", "status-topic-idle:connector-former", "status-warnings-0-former"}
+        messages.write(node, TOPICS["status"], [(key.encode(), b"{}", []) for key in kept | left_over])  # with an old timestamp
+
+        node.broker.stop()
+        node.start()
+        wait_for(lambda: not live_keys(node, "status") & left_over, "the tombstones", TIMEOUT, 0.3)
+        equal(live_keys(node, "status") & kept, kept, "the others")
 
 
 @case(seconds=300, needs=())

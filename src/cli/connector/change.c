@@ -238,6 +238,20 @@ int connector_delete(struct connect_api *api) {
     return 0;
 }
 
+static int reset_offsets_of_deleted(struct connect_api *api, const char *name) {
+    int failed = confirm_action(
+        api->c, "there is no connector %s; this deletes any offsets that a source of that name has left",
+        name);
+    if (failed) return failed;
+    if (!connect_api_ask_about(api, "DELETE", name, "/offsets", NULL)) return connect_api_fail(api);
+
+    if (api->c->json)
+        puts("{\"offsets\":[]}");
+    else
+        print_escaped("deleted the offsets that %s had left\n", name);
+    return 0;
+}
+
 int connector_offsets(struct connect_api *api) {
     const struct cli *c = api->c;
     const char *name = c->args[0], *file = cli_get(c, "set");
@@ -245,7 +259,9 @@ int connector_offsets(struct connect_api *api) {
     if (file && cli_has(c, "reset")) return cli_wrong_usage("--set and --reset cannot be used together");
 
     const struct jvalue *status = connect_api_ask_about(api, "GET", name, CONNECTOR_WITH_PROGRESS, NULL);
+    if (!status && api->status == 404 && !file) return reset_offsets_of_deleted(api, name);
     if (!status) return connect_api_fail(api);
+
     const char *state = jvalue_text_or_empty(jvalue_get(status, "connector"), "state");
     if (!strcmp(state, "RUNNING") || !strcmp(state, "PAUSED"))
         return cli_fail("%s must be stopped first: `ottla connector stop %s`", name,

@@ -119,7 +119,7 @@ struct connect_change {
  * already. *out: as connect_service_get gives it without a status. */
 int connect_service_put(struct connect_service *service, const char *visitor, struct connect_change *change,
                         struct arena *arena, struct connect_stored *out, struct connect_error *error);
-/* Its offsets stay. remover: the user's connection. */
+/* Its offsets stay, until they are reset. remover: the user's connection. */
 int connect_service_delete(struct connect_service *service, const char *visitor, const char *name,
                            struct admin *remover, struct connect_error *error);
 /* Pauses, resumes or stops it. */

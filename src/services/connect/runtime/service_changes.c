@@ -185,7 +185,7 @@ static int decide_deletion(void *context, const struct state_table *table, int64
                            struct state_batch *records, struct connect_error *error) {
     struct change *change = context;
     int err = find_definition(change, table);
-    if (!err) connect_configs_add_deletion(records, change->name);
+    if (!err) connect_configs_add_deletion(records, table, change->name);
     return err;
 }
 

@@ -22,6 +22,7 @@ struct offsets_call {
     struct arena *arena; /* the client's */
     struct connect_definition definition;
     bool is_sink;
+    bool is_deleted;   /* then the definition has only a name */
     const char *group; /* a sink's consumer group */
     int64_t until_ms;
 };
@@ -31,12 +32,12 @@ static int begin_call(struct offsets_call *request, struct connect_service *serv
     struct connect_call *call = &request->call;
     *request = (struct offsets_call){.arena = &call->admin.arena};
     int err = connect_call_begin_change(call, service, visitor, error);
+    request->until_ms = clock_mono_ms() + 2 * (int64_t)CONNECT_MAX_WAIT_MS;
     if (!err) err = connect_call_find(call, name, request->arena, &request->definition);
     if (err) return err;
 
     request->is_sink = connect_definition_is_sink(&request->definition);
     request->group = arena_printf(request->arena, CONNECT_SINK_GROUP, name);
-    request->until_ms = clock_mono_ms() + 2 * (int64_t)CONNECT_MAX_WAIT_MS;
     return request->group ? 0 : connect_call_fail_memory(call);
 }
 
@@ -48,7 +49,7 @@ static bool pause_before_retry(const struct offsets_call *request) {
 
 /* ---- reading ---- */
 
-static int list_source_offsets(struct offsets_call *request, struct arena *arena,
+static int list_stored_offsets(struct offsets_call *request, struct arena *arena,
                                struct source_offset **offsets, int *n) {
     struct connect_call *call = &request->call;
     struct state_table *table = &call->worker->store.offsets;
@@ -57,6 +58,12 @@ static int list_source_offsets(struct offsets_call *request, struct arena *arena
 
     err = connect_offsets_list(table, request->definition.name, arena, offsets, n, call->error);
     state_table_unlock(table);
+    return err;
+}
+
+static int list_source_offsets(struct offsets_call *request, struct arena *arena,
+                               struct source_offset **offsets, int *n) {
+    int err = list_stored_offsets(request, arena, offsets, n);
     if (err) return err;
 
     const struct kstr hidden = KSTR(SOURCE_PRIVATE_PARTITION);
@@ -148,6 +155,15 @@ static int check_source_offsets(struct offsets_call *request, const struct sourc
     return err ? OE_INVALID : 0;
 }
 
+/* After the fence. A connector that is created later fences the change in turn. */
+static int check_still_deleted(struct offsets_call *request) {
+    struct connect_definition created;
+    int err = connect_call_find(&request->call, request->definition.name, request->arena, &created);
+    if (err) return err == OE_NOTFOUND ? 0 : err;
+    return connect_fail(request->call.error, OE_INVALID,
+                        "The connector %s has been created again, so its offsets stay", created.name);
+}
+
 /* offsets NULL: deletes all. */
 static int try_source_change(struct offsets_call *request, const struct source_offset *offsets, int n) {
     struct connect_call *call = &request->call;
@@ -160,6 +176,7 @@ static int try_source_change(struct offsets_call *request, const struct source_o
     if (!err)
         err = connect_source_task_read_offsets(call->worker, &call->admin, name, request->arena, &stored,
                                                &stored_n, call->error);
+    if (!err && request->is_deleted) err = check_still_deleted(request);
     if (err) {
         producer_destroy(producer);
         return err;
@@ -349,10 +366,27 @@ int connect_service_alter_offsets(struct connect_service *service, const char *v
     return connect_call_end(&request.call, err);
 }
 
+/* A source's offsets outlive it. Those of a sink are a consumer group's, which expire. */
+static int reset_offsets_of_deleted(struct offsets_call *request, const char *name) {
+    struct source_offset *offsets;
+    int n;
+    request->definition = (struct connect_definition){.name = name};
+    request->is_deleted = true;
+
+    int err = list_stored_offsets(request, request->arena, &offsets, &n);
+    if (err) return err;
+    if (!n) return connect_fail(request->call.error, OE_NOTFOUND, "Connector %s not found", name);
+
+    err = connect_call_check_alone(&request->call);
+    return err ? err : change_source_offsets(request, NULL, 0);
+}
+
 int connect_service_reset_offsets(struct connect_service *service, const char *visitor, const char *name,
                                   struct connect_error *error) {
     struct offsets_call request;
     int err = begin_call(&request, service, visitor, name, error);
+    if (err == OE_NOTFOUND) return connect_call_end(&request.call, reset_offsets_of_deleted(&request, name));
+
     if (!err) err = check_stopped(&request);
     if (!err) err = wait_for_tasks(&request);
     if (!err && request.is_sink) err = change_sink_offsets(&request, NULL, 0);

@@ -22,6 +22,7 @@
 #include "kafka/wire/kerr.h"
 #include "services/connect/runtime/claims.h"
 #include "services/connect/runtime/figures.h"
+#include "services/connect/runtime/leftovers.h"
 #include "services/connect/runtime/retention.h"
 #include "services/connect/runtime/roster.h"
 #include "services/connect/runtime/slot.h"
@@ -38,6 +39,7 @@ enum {
     RELOAD_MS = 5000,
     PUBLISH_MS = 2000,
     ANNOUNCE_AGAIN_MS = 60000,
+    LEFTOVERS_MS = 10 * 60000,
     DEFINITIONS_BYTES = 256 << 20,
     ROSTER_BYTES = 16 << 20,
 };
@@ -49,7 +51,7 @@ struct connect_supervisor {
 
     /* The rest is the thread's. */
     struct admin admin;
-    int64_t reload_ms, publish_ms;
+    int64_t reload_ms, publish_ms, leftovers_ms;
     int idle_ms;
 
     struct arena definitions_memory;
@@ -538,6 +540,17 @@ static int choose_idle_pause(struct connect_supervisor *supervisor, bool has_def
     return supervisor->idle_ms;
 }
 
+/* Only a member of the group calls this, so it never runs beside Kafka Connect's workers. */
+static void delete_leftovers(struct connect_supervisor *supervisor) {
+    if (clock_mono_ms() < supervisor->leftovers_ms) return;
+    supervisor->leftovers_ms = clock_mono_ms() + LEFTOVERS_MS;
+
+    struct connect_error error;
+    if (connect_leftovers_delete(&supervisor->worker->store, &supervisor->admin, &error))
+        LOG_WARN("connect", "cannot delete the statuses of deleted connectors and topics, and will retry: %s",
+                 error.message);
+}
+
 /* Returns the pause before the next one, in ms. */
 static int run_round(struct connect_supervisor *supervisor) {
     struct connect_worker *worker = supervisor->worker;
@@ -573,6 +586,8 @@ static int run_round(struct connect_supervisor *supervisor) {
     struct connect_error error;
     int err = is_current && !supervisor->is_standby ? write_statuses(supervisor, &error) : 0;
     if (err) LOG_LIMITED(LOG_WARN, "connect", "%s", error.message);
+    if (is_current && !supervisor->is_standby && !err) delete_leftovers(supervisor);
+
     bool has_no_place = !supervisor->runnable_n || worker->group_error == KERR_INCONSISTENT_GROUP_PROTOCOL;
     if (!err && has_no_place && !supervisor->slots.count) leave_group(supervisor);
     return has_roster || !has_definitions || worker->group_error ? ROUND_MS : SHORT_ROUND_MS;

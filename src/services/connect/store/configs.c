@@ -3,12 +3,18 @@
 #include "services/connect/store/configs.h"
 
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/sort.h"
 #include "kafka/wire/kerr.h"
 
 #define CONNECTOR "connector-"
 #define TARGET "target-state-"
 #define RESTART "restart-connector-"
+#define TASK "task-"
+#define COMMIT "commit-"
+
+/* A deletion must fit into one batch, so it takes only so many bytes of other connectors' keys. */
+enum { LEFTOVER_BYTES = 64 << 10 };
 
 static const char target_names[][8] = {"STARTED", "PAUSED", "STOPPED"};
 
@@ -98,6 +104,10 @@ int connect_configs_find(const struct state_table *table, const char *name, stru
     return fits ? 0 : fail_memory(error);
 }
 
+bool connect_configs_has(const struct state_table *table, const char *name) {
+    return state_table_get(table, CONNECTOR, name) != NULL;
+}
+
 int connect_configs_count(const struct state_table *table) {
     int n = 0;
     hashmap_each (const struct state_entry, entry, &table->entries)
@@ -156,14 +166,14 @@ void connect_configs_add_tasks(struct state_batch *records, const struct connect
     struct json value;
     for (int i = 0; i < tasks_n; i++) {
         write_properties(&value, definition, task_class);
-        state_batch_add(records, xasprintf("task-%s-%d", definition->name, i), &value, NULL);
+        state_batch_add(records, xasprintf(TASK "%s-%d", definition->name, i), &value, NULL);
     }
 
     connect_json_init(&value);
     json_open(&value, '{');
     json_int(&value, "tasks", tasks_n);
     json_close(&value, '}');
-    state_batch_add(records, xasprintf("commit-%s", definition->name), &value, NULL);
+    state_batch_add(records, xasprintf(COMMIT "%s", definition->name), &value, NULL);
 }
 
 /* Workers before Kafka 3.5 read only "state", and know no STOPPED. */
@@ -204,9 +214,35 @@ void connect_configs_add_restart(struct state_batch *records, const struct conne
     state_batch_add(records, xasprintf(RESTART "%s", definition->name), &value, &note);
 }
 
-void connect_configs_add_deletion(struct state_batch *records, const char *name) {
+/* The connector that a record of a task, a commit or a restart is about, from malloc. NULL: it is of another
+ * kind. */
+static char *copy_connector_of(const struct state_entry *entry) {
+    const char *name = state_entry_name(entry, COMMIT) ?: state_entry_name(entry, RESTART);
+    if (name) return xstrdup(name);
+
+    name = state_entry_name(entry, TASK);
+    const char *dash = name ? strrchr(name, '-') : NULL;
+    int64_t task;
+    if (!dash || number_parse(kstr_of(dash + 1), 0, INT32_MAX, &task)) return NULL;
+    return xstrndup(name, (size_t)(dash - name));
+}
+
+void connect_configs_add_deletion(struct state_batch *records, const struct state_table *table,
+                                  const char *name) {
     state_batch_add(records, xasprintf(CONNECTOR "%s", name), NULL, NULL);
     state_batch_add(records, xasprintf(TARGET "%s", name), NULL, NULL);
+
+    int64_t room = LEFTOVER_BYTES;
+    hashmap_each (const struct state_entry, entry, &table->entries) {
+        char *connector = copy_connector_of(entry);
+        if (!connector) continue;
+
+        bool is_leftover = room > 0 && !connect_configs_has(table, connector);
+        if (is_leftover) room -= entry->key.len;
+        if (is_leftover || !strcmp(connector, name))
+            state_batch_add(records, xstrdup(entry->key.s), NULL, NULL);
+        free(connector);
+    }
 }
 
 /* ---- writing ---- */

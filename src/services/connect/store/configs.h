@@ -7,7 +7,11 @@
  *   restart-connector-N  {"include-tasks":true,"only-failed":true}  note: {"restarts":[offset for each task]}
  *
  * The records of tasks are only written, for Kafka Connect: ottla runs a task by its connector's record. Keys
- * of other kinds are left alone. Any thread. */
+ * of other kinds are left alone.
+ *
+ * A deletion has tombstones for all five kinds, since the records of tasks hold the passwords, too. Kafka
+ * Connect itself deletes only two. It logs the other tombstones and skips them (KafkaConfigBackingStore).
+ * Any thread. */
 #ifndef OTTLA_SERVICES_CONNECT_STORE_CONFIGS_H
 #define OTTLA_SERVICES_CONNECT_STORE_CONFIGS_H
 
@@ -42,6 +46,7 @@ int connect_configs_find(const struct state_table *table, const char *name, stru
 /* Sorted by name. */
 int connect_configs_list(const struct state_table *table, struct arena *arena,
                          struct connect_definition **all, int *n, struct connect_error *error);
+bool connect_configs_has(const struct state_table *table, const char *name);
 int connect_configs_count(const struct state_table *table);
 
 /* ---- changing ---- */
@@ -53,7 +58,9 @@ void connect_configs_add_tasks(struct state_batch *records, const struct connect
 void connect_configs_add_target(struct state_batch *records, const struct connect_definition *definition);
 void connect_configs_add_restart(struct state_batch *records, const struct connect_definition *definition,
                                  bool includes_tasks, bool only_failed);
-void connect_configs_add_deletion(struct state_batch *records, const char *name);
+/* Also for some of what earlier deletions, such as Kafka Connect's, have left. The table is locked. */
+void connect_configs_add_deletion(struct state_batch *records, const struct state_table *table,
+                                  const char *name);
 
 /* Looks at the locked table, and adds the records of a change, or returns an error. `end` is the offset that
  * the first of them will have. */

@@ -163,13 +163,21 @@ void connect_statuses_add(struct state_batch *records, const struct state_table 
 
 /* ---- topics ---- */
 
-/* Null: the entry is not about a topic of this connector. A topic's name has no colon. */
+/* A topic's name has no colon. */
+const char *connect_statuses_topic_user(const struct state_entry *entry, struct kstr *topic) {
+    const char *name = state_entry_name(entry, TOPIC);
+    const char *colon = name ? strchr(name, ':') : NULL;
+    if (!colon || strncmp(colon, OF_CONNECTOR, sizeof OF_CONNECTOR - 1) != 0) return NULL;
+
+    *topic = (struct kstr){name, (int32_t)(colon - name)};
+    return colon + sizeof OF_CONNECTOR - 1;
+}
+
+/* Null: the entry is not about a topic of this connector. */
 static struct kstr topic_of(const struct state_entry *entry, const char *connector) {
-    const char *topic = state_entry_name(entry, TOPIC);
-    const char *colon = topic ? strchr(topic, ':') : NULL;
-    if (!colon || strncmp(colon, OF_CONNECTOR, sizeof OF_CONNECTOR - 1) != 0) return KSTR_NULL;
-    if (strcmp(colon + sizeof OF_CONNECTOR - 1, connector) != 0) return KSTR_NULL;
-    return (struct kstr){topic, (int32_t)(colon - topic)};
+    struct kstr topic;
+    const char *user = connect_statuses_topic_user(entry, &topic);
+    return user && !strcmp(user, connector) ? topic : KSTR_NULL;
 }
 
 bool connect_statuses_list_topics(const struct state_table *table, const char *connector, struct arena *arena,

@@ -42,6 +42,8 @@ bool connect_statuses_find(const struct state_table *table, const char *connecto
 void connect_statuses_add(struct state_batch *records, const struct state_table *table, const char *connector,
                           int task, const struct connect_report *report, uint64_t *memo);
 
+/* The connector that the entry says has used *topic. Both borrow from it. NULL: it is of another kind. */
+const char *connect_statuses_topic_user(const struct state_entry *entry, struct kstr *topic);
 /* The topics that a connector has used, sorted, in the arena. false: that is full. */
 bool connect_statuses_list_topics(const struct state_table *table, const char *connector, struct arena *arena,
                                   const char ***topics, int *n);

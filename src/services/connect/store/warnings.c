@@ -51,10 +51,15 @@ void connect_warnings_add(struct state_batch *records, const char *connector, in
     state_batch_add(records, key_of(connector, task), &value, NULL);
 }
 
+const char *connect_warnings_connector(const struct state_entry *entry) {
+    const char *task = state_entry_name(entry, PREFIX), *dash = task ? strchr(task, '-') : NULL;
+    return dash ? dash + 1 : NULL;
+}
+
 void connect_warnings_add_deletion(struct state_batch *records, const struct state_table *table,
                                    const char *connector) {
     hashmap_each (const struct state_entry, entry, &table->entries) {
-        const char *task = state_entry_name(entry, PREFIX), *dash = task ? strchr(task, '-') : NULL;
-        if (dash && !strcmp(dash + 1, connector)) state_batch_add(records, xstrdup(entry->key.s), NULL, NULL);
+        const char *owner = connect_warnings_connector(entry);
+        if (owner && !strcmp(owner, connector)) state_batch_add(records, xstrdup(entry->key.s), NULL, NULL);
     }
 }

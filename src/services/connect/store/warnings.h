@@ -21,5 +21,7 @@ void connect_warnings_add(struct state_batch *records, const char *connector, in
 /* Adds tombstones for the warnings of all its tasks. */
 void connect_warnings_add_deletion(struct state_batch *records, const struct state_table *table,
                                    const char *connector);
+/* Whose warnings the entry has; it borrows from that. NULL: the entry is of another kind. */
+const char *connect_warnings_connector(const struct state_entry *entry);
 
 #endif

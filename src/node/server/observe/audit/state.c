@@ -149,7 +149,7 @@ static enum finding add_connect_configs(struct reading *r) {
         add_connector(r, kstr_after(r->key, "connector-"));
     else if (kstr_begins_with(r->key, "target-state-") && r->value.len >= 0)
         changes_add(r->changes, target_action(r), kstr_after(r->key, "target-state-"));
-    else if (kstr_begins_with(r->key, "restart-connector-"))
+    else if (kstr_begins_with(r->key, "restart-connector-") && r->value.len >= 0)
         changes_add(r->changes, "connector.restart", kstr_after(r->key, "restart-connector-"));
     else
         return FOUND_OTHER;
