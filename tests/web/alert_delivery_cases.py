@@ -339,5 +339,22 @@ def wrong_input():
             alert(to, "silence", "NodeDown")
             wait_for(lambda: [s["rule"] for s in web.ask("/api/alerts")[1]["silences"]] == ["NodeDown"], "a silence in a new topic")
 
+@case(seconds=180, needs=())
+def old_keys_are_deleted() -> None:
+    with Broker("ottla") as broker, Receiver() as receiver:
+        to = broker.start().bootstrap
+        alert(to, "set", "DiskLow", "threshold=1")  # creates the topic
+        ended = [f'silence/{n:016x}|{{"rule":"all","labels":{{}},"until":{n + 1},"by":"","reason":""}}' for n in range(1002)]
+        former = [f'sender/{n:016x}|{{"term":1,"door":""}}' for n in range(65)]
+        run([ottla_binary(), "produce", "__ottla_alerts", "-k", "|", "-b", to], stdin="\n".join(ended + former).encode())
+
+        def deleted() -> set[str]:
+            said = run([ottla_binary(), "consume", "__ottla_alerts", "-e", "-f", "json", "-b", to])
+            return {record["key"] for record in map(json.loads, said.splitlines()) if record["value"] is None}
+
+        with Web(to, *options(webhooks=receiver.url)):
+            equal(wait_for(deleted, "tombstones"), {f"silence/{0:016x}", f"silence/{1:016x}", f"sender/{0:016x}"}, "the deleted keys")
+
+
 if __name__ == "__main__":
     main()

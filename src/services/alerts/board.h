@@ -20,7 +20,7 @@ struct board_receiver {
     bool sends; /* this process does, not another */
     int waiting;
     const char *failure;      /* why this process's last attempt failed; NULL: it did not */
-    int64_t dropped;          /* by this process, because the receiver has refused them */
+    int64_t dropped;          /* by this process, because the receiver has refused them, or too many waited */
     const char *last_dropped; /* which, and why; NULL: none */
 };
 

@@ -9,6 +9,8 @@
  *   web/NAME            a failure of a separate web process (web_reports.h)
  *   test                who last sent a test alert; writing it proves the right to do so
  *
+ * alert_keys.h deletes the keys of ended silences and former receivers.
+ *
  * A record that cannot be read is skipped, because a newer release may have written it. Pure. One owner. */
 #ifndef OTTLA_SERVICES_ALERTS_BOOK_H
 #define OTTLA_SERVICES_ALERTS_BOOK_H

@@ -8,6 +8,8 @@
 enum {
     RENEW_MS = 900,
     GRACE_MS = 2000,
+    /* A note that is gone stays until its tombstone is saved, and a peer may read that after the new note. */
+    NOTES_WITH_GONE_MAX = 2 * NOTES_MAX,
     MESSAGE_BYTES = 128 << 10, /* limits the texts in one message; JSON may make them six times as long */
 };
 
@@ -37,7 +39,7 @@ static bool is_saved(const struct note *n) { return n->changes == n->saved; }
 /* Fills the alert's note, which is created if it is not there. NULL: there are too many. */
 static struct note *put(struct ledger *o, const struct alert *a, const char *cluster, int64_t mono_ms) {
     struct note *n = hashmap_get(&o->notes, a->id, ALERT_ID);
-    if (!n && o->notes.count >= NOTES_MAX) return NULL;
+    if (!n && o->notes.count >= NOTES_WITH_GONE_MAX) return NULL;
     if (!n) n = xcalloc(1, sizeof *n);
     if (!n->cluster || n->ends_ms || n->alert.starts_ms != a->starts_ms) {
         n->noticed_ms = mono_ms;
@@ -105,7 +107,9 @@ void ledger_apply(struct ledger *o, struct judge *judge, const struct state_reco
     struct arena arena;
     arena_init(&arena, RECORD_TREE_MAX);
     const struct jvalue *object = json_of_record(&arena, r);
-    if (lease)
+    if (lease && !r->value)
+        o->term = 0; /* as for a web process that reads the topic later */
+    else if (lease)
         apply_lease(o, object, mono_ms);
     else
         apply_note(o, judge, rest + 1, !r->value, object, mono_ms);
@@ -134,6 +138,36 @@ static bool is_silenced(const struct note *n, const struct ledger_facts *f) {
     return book_silences(f->book, &n->alert, f->now.wall_ms);
 }
 
+/* Is `a` dropped before `b`? Both have ended. A receiver that has heard of an alert needs to hear of its end,
+ * so those notes go last. */
+static bool is_evicted_before(const struct note *a, const struct note *b) {
+    return a->delivered != b->delivered ? b->delivered : a->ends_ms < b->ends_ms;
+}
+
+/* Rule 6. false: all alerts still fire. */
+static bool make_room(struct ledger *o) {
+    if (o->notes.count < NOTES_MAX) return true;
+
+    struct note *victim = NULL, *last_gone = NULL;
+    int waiting = 0;
+    hashmap_each (struct note, n, &o->notes) {
+        waiting += !n->gone;
+        if (n->gone && (!last_gone || n->ends_ms > last_gone->ends_ms)) last_gone = n;
+        if (!n->gone && n->ends_ms && (!victim || is_evicted_before(n, victim))) victim = n;
+    }
+
+    if (waiting >= NOTES_MAX) {
+        if (!victim) return false;
+        victim->gone = true;
+        victim->changes++;
+        o->evicted++;
+    }
+
+    /* Nothing has been saved for long. So the topic lacks the latest note, which needs no tombstone. */
+    if (o->notes.count >= NOTES_WITH_GONE_MAX && last_gone) drop(o, last_gone);
+    return true;
+}
+
 static bool note_firing(struct ledger *o, const struct ledger_facts *f, bool may) {
     struct judge_cursor c = {0};
     bool news = false;
@@ -150,7 +184,7 @@ static bool note_firing(struct ledger *o, const struct ledger_facts *f, bool may
         }
         if (is_open || !a->firing || a->found_ms < a->doubted_ms) continue;
         news = true;
-        if (may && (!n || n->gone)) n = put(o, &a->alert, f->cluster, f->now.mono_ms);
+        if (may && (!n || n->gone)) n = make_room(o) ? put(o, &a->alert, f->cluster, f->now.mono_ms) : NULL;
         if (!may || !n) continue;
         n->ends_ms = 0; /* if it had ended, the receiver has not heard of that */
         n->confirmed = true;

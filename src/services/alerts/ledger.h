@@ -15,7 +15,8 @@
  *    the one repetition that no protocol can avoid.
  * 4. A web process that cannot reach the topic is `alone`: it delivers without the lease, and saves later.
  * 5. One note may be the reason why a message fails. So notes that have failed wait behind all others, and
- *    are retried in ever smaller messages, until that note is alone in one. */
+ *    are retried in ever smaller messages, until that note is alone in one.
+ * 6. If NOTES_MAX notes wait, a new alert takes the place of the one that has ended first. */
 #ifndef OTTLA_SERVICES_ALERTS_LEDGER_H
 #define OTTLA_SERVICES_ALERTS_LEDGER_H
 
@@ -52,6 +53,7 @@ struct ledger {
     struct hashmap notes;                       /* an alert's id → struct note */
     int message_max;                            /* alerts in one message; the owner may lower it */
     uint64_t retry_turns;                       /* given to notes so far */
+    int evicted;                                /* by rule 6; the owner reports them, and resets it */
     int64_t term;
     char holder[ALERT_ID];
     /* monotonic: */

@@ -82,6 +82,7 @@ int watch_open(const struct web_cluster *c, const struct config_layer *all, bool
 
     judge_init(&w->judge, clock_entropy());
     book_init(&w->book, clock_entropy());
+    alert_keys_init(&w->alert_keys, clock_entropy());
     book_advise_judge(&w->book, &w->judge);
     w->judge.changed = on_alert_changed;
     w->judge.ctx = w;
@@ -126,6 +127,7 @@ void watch_close(struct watch *w) {
     judge_free(&w->judge);
     book_free(&w->book);
     alert_history_free(&w->history);
+    alert_keys_free(&w->alert_keys);
     alerts_options_free(&w->options);
     mutex_destroy(&w->lock);
     free(w->addresses);

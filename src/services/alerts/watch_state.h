@@ -18,6 +18,7 @@
 #include "base/io/thread.h"
 #include "base/vec.h"
 #include "services/alerts/alert_history.h"
+#include "services/alerts/alert_keys.h"
 #include "services/alerts/options.h"
 #include "services/alerts/watch.h"
 
@@ -32,7 +33,7 @@ struct sender {
     int64_t quiet_until_ms; /* nothing is sent before */
     int64_t retry_ms;       /* alerts that have failed are not sent before */
     int64_t repeat_ms;
-    int64_t dropped;    /* alerts and ends of alerts that the receiver has refused, since the process began */
+    int64_t dropped;    /* alerts and ends of alerts that will not be delivered, since the process began */
     char *last_dropped; /* which, and why; NULL: none */
 };
 
@@ -49,6 +50,7 @@ struct watch {
     struct judge judge;
     struct book book;
     struct alert_history history;
+    struct alert_keys alert_keys;
     struct sender senders[RECEIVERS_MAX];
     int senders_n;
 

@@ -18,6 +18,7 @@ enum {
     RESTING_FAILURES = 3,
     WRITE_RECORDS = 1024,
     WRITE_BYTES = 512 << 10,
+    TOMBSTONES_A_ROUND = 256,
 };
 
 struct topic_thread {
@@ -53,6 +54,8 @@ static void forget_topic(struct watch *w) {
     book_init(&w->book, clock_entropy());
     w->book.maintenance = maintenance;
 
+    alert_keys_free(&w->alert_keys);
+    alert_keys_init(&w->alert_keys, clock_entropy());
     alert_history_start_over(&w->history);
     for (int i = 0; i < w->senders_n; i++) ledger_start_over(&w->senders[i].ledger);
 }
@@ -62,6 +65,7 @@ static void apply_records(struct watch *w, const struct state_record *records, i
 
     for (int i = 0; i < n; i++) {
         book_apply(&w->book, &records[i], now.wall_ms);
+        alert_keys_apply(&w->alert_keys, &records[i]);
         alert_history_apply(&w->history, &records[i], now.mono_ms);
         for (int s = 0; s < w->senders_n; s++)
             ledger_apply(&w->senders[s].ledger, &w->judge, &records[i], now.mono_ms);
@@ -141,6 +145,18 @@ static void check_topic(struct topic_thread *t) {
     if (!code && *message.text) LOG_WARN("alerts", "%s", message.text);
 }
 
+static void report_evicted_notes(struct sender *s) {
+    int evicted = s->ledger.evicted;
+    if (!evicted) return;
+    s->ledger.evicted = 0;
+
+    s->dropped += evicted;
+    replace_text(&s->last_dropped,
+                 "the oldest alert that had ended, because too many waited for the receiver");
+    LOG_LIMITED(LOG_ERROR, "alerts", "%d alerts wait for %s %s, so the oldest that have ended are dropped",
+                NOTES_MAX, receiver_kinds[s->receiver->kind], s->receiver->name);
+}
+
 /* Updates the ledgers, and returns how many records are to be written. */
 static int gather_records(struct topic_thread *t, struct state_record *records) {
     struct watch *w = t->watch;
@@ -151,6 +167,10 @@ static int gather_records(struct topic_thread *t, struct state_record *records) 
 
     int n = gather_own_failures(t, records);
     if (n) t->report_due_ms = now + WEB_REPORT_MS;
+
+    /* They come before the leases and notes, so that they cannot delete those. */
+    if (w->may_create_topic || watch_has_receivers(w))
+        n += alert_keys_tombstones(&w->alert_keys, arena, records + n, TOMBSTONES_A_ROUND);
 
     for (struct sender *s = w->senders; s < w->senders + w->senders_n; s++) {
         /* If its receiver cannot be reached, the lease runs out between attempts, so that a peer tries. */
@@ -236,6 +256,7 @@ static void run_round(struct topic_thread *t) {
 
     for (struct sender *s = w->senders; s < w->senders + w->senders_n; s++) {
         if (facts.alone) ledger_update(&s->ledger, &facts);
+        report_evicted_notes(s);
         if (s->ledger.notes.count) cond_broadcast(&w->delivery_due);
     }
 

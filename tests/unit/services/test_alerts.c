@@ -9,6 +9,7 @@
 
 #include <stdio.h>
 
+#include "services/alerts/alert_keys.h"
 #include "services/alerts/receiver.h"
 #include "services/health/rules/advice.h"
 
@@ -578,6 +579,61 @@ static void test_nothing_is_lost(void **state) {
     AFTER(MINUTE, "-NodeDown ");
 }
 
+static void test_a_full_ledger_drops_the_oldest_alert_that_has_ended(void **state) {
+    struct web *d = &webs[0];
+    d->alone = true; /* so nothing is ever saved */
+
+    /* A round of alerts fires and ends, while the receiver is down. */
+    enum { ROUNDS = 2 * NOTES_MAX / ALERTS_OF_A_RULE + 2 };
+    d->judge.values[rule_find("PartitionOffline")].for_ms = 0;
+    for (int round = 0; round < ROUNDS; round++) {
+        for (int i = 0; i < ALERTS_OF_A_RULE; i++)
+            w.topics[i] = (struct seen_topic){arena_printf(&w.arena, "t%d-%d", round, i), .offline = 1};
+
+        for (int look = 0; look < 3; look++, w.now += SECOND) {
+            w.survey.topics_n = look ? 0 : ALERTS_OF_A_RULE;
+            judge_survey(&d->judge, &w.survey, (struct moment){w.now, w.now});
+            write_topic(d);
+        }
+    }
+
+    int waiting = 0, of_first_round = 0, of_last_round = 0;
+    const char *last_round = arena_printf(&w.arena, "t%d-", ROUNDS - 1);
+    hashmap_each (const struct note, note, &d->ledger.notes) {
+        if (note->gone) continue;
+        waiting++;
+        of_first_round += key_after(note->alert.subject.labels[LABEL_TOPIC], "t0-") != NULL;
+        of_last_round += key_after(note->alert.subject.labels[LABEL_TOPIC], last_round) != NULL;
+    }
+    assert_int_equal(of_last_round, ALERTS_OF_A_RULE);
+    assert_int_equal(of_first_round, 0);
+    assert_int_equal(waiting, NOTES_MAX);
+    assert_int_equal(d->ledger.evicted, ROUNDS * ALERTS_OF_A_RULE - NOTES_MAX);
+    assert_true(d->ledger.notes.count <= (size_t)2 * NOTES_MAX);
+}
+
+static void test_old_keys_get_tombstones(void **state) {
+    struct alert_keys keys;
+    struct state_record due[10];
+    alert_keys_init(&keys, 1);
+
+    /* The second silence ends first. The first receiver is still served. */
+    for (int i = 0; i <= SILENCES_MAX; i++)
+        alert_keys_apply(&keys, &(struct state_record){arena_printf(&w.arena, "silence/%d", i),
+                                                       arena_printf(&w.arena, "{\"until\":%d}", i)});
+    for (int i = 0; i <= RECEIVERS_KEPT; i++) {
+        alert_keys_apply(&keys, &(struct state_record){arena_printf(&w.arena, "sent/r%d/alert", i), "{}"});
+        alert_keys_apply(&keys, &(struct state_record){"sender/r0", "{}"});
+    }
+
+    assert_int_equal(alert_keys_tombstones(&keys, &w.arena, due, 10), 2);
+    assert_string_equal(due[0].key, "silence/1");
+    assert_string_equal(due[1].key, "sent/r1/alert");
+    for (int i = 0; i < 2; i++) alert_keys_apply(&keys, &due[i]);
+    assert_int_equal(alert_keys_tombstones(&keys, &w.arena, due, 10), 0);
+    alert_keys_free(&keys);
+}
+
 static void test_silences(void **state) {
     silence("all", (struct subject){.labels[LABEL_TOPIC] = "ord*"}, "1h");
     silence("NodeDown", (struct subject){.labels[LABEL_NODE] = "1"}, "forever");
@@ -757,6 +813,8 @@ int main(void) {
         TEST(test_three_web_processes_tell_once),
         TEST(test_a_new_web_process_has_no_history_yet),
         TEST(test_nothing_is_lost),
+        TEST(test_a_full_ledger_drops_the_oldest_alert_that_has_ended),
+        TEST(test_old_keys_get_tombstones),
         TEST(test_silences),
         TEST(test_the_first_minute),
         TEST(test_no_text_comes_from_the_topic),
