@@ -153,6 +153,23 @@ def clients_that_do_not_read():
 
 
 @case(needs=())
+def clients_that_stop_sending() -> None:
+    with limited(send_timeout_ms=500) as service, service.connect() as idle:
+        service.create("lines")
+        idle.query("begin")
+
+        with service.connect() as connection:
+            check(connection.query("copy lines (_value) from stdin").kinds.endswith("G"), "the COPY has not begun")
+            ends_with(connection.ask(pgwire.message("d", b"one\n")), "08006", "the answer to a COPY that stalls")
+            wait_for(lambda: not running(backend_of(connection)), "its process to end")
+
+        with service.connect() as connection:
+            ends_with(connection.ask(pgwire.message("Q", b"select 1\0")[:-3]), "08006", "the answer to half a message")
+
+        equal(idle.rows("select count(*) from lines"), [["0"]], "in a transaction that was idle all the time")
+
+
+@case(needs=())
 def processes_that_crash_or_hang():
     with limited(statements_max=1, queue_timeout_ms=200, kill_delay_ms=200) as service, service.connect() as other:
         with service.connect() as connection:

@@ -164,7 +164,9 @@ static bool is_rest_of_copy(char kind) {
     return kind == SQL_MESSAGE_COPY_DATA || kind == SQL_MESSAGE_COPY_DONE || kind == SQL_MESSAGE_COPY_FAIL;
 }
 
-/* OE_TIMEOUT: the client was idle for longer than it has allowed itself. */
+/* OE_TIMEOUT: the client has stalled, or was idle for longer than it has allowed itself. As in PostgreSQL, an
+ * idle transaction has no limit by default: many drivers leave one open, and it holds nothing in the
+ * cluster. */
 static int receive_message(struct backend *backend, char *kind, struct kstr *body) {
     int64_t timeout_ms = backend->is_idle ? sql_session_idle_timeout_ms(backend->session) : 0;
     backend->is_idle = false;
@@ -188,6 +190,7 @@ static int serve_messages(struct backend *backend, struct sql_error *error) {
         struct kstr body = KSTR_NULL;
         int err = receive_message(backend, &kind, &body);
         if (err == OE_CLOSED || kind == SQL_MESSAGE_TERMINATE) return 0;
+        if (backend->channel.has_stalled) return sql_results_fail_stalled(&backend->results, error);
         if (err == OE_TIMEOUT) return fail_idle(backend, error);
         if (!sql_message_is_known(kind))
             return sql_fail(error, "08P01", "invalid frontend message type %d", (unsigned char)kind);
@@ -209,6 +212,7 @@ static int open_session(struct backend *backend, const struct sql_setup *setup,
     if (sql_startup_parse(setup->startup, &backend->memory, &startup, error)) return OE_INVALID;
 
     const struct sql_settings *settings = &backend->process.settings;
+    backend->channel.stall_ms = settings->send_ms;
     backend->options = (struct sql_session_options){.cluster = {.bootstrap = setup->bootstrap,
                                                                 .client_id = "ottla-sql",
                                                                 .timeout_ms = CALL_MS,

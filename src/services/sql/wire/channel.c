@@ -56,8 +56,25 @@ static void drop_taken(struct sql_channel *channel) {
     if (!in->len && in->cap > KEPT) strbuf_free(in);
 }
 
+/* When the peer counts as stalled, if nothing more comes from now on. 0: never. */
+static int64_t stall_deadline(const struct sql_channel *channel) {
+    return channel->stall_ms && channel->expects_message ? clock_mono_ms() + channel->stall_ms : 0;
+}
+
+/* *stalled_ms: 0 at the first wait since bytes have come. */
+static int wait_for_bytes(struct sql_channel *channel, int64_t *stalled_ms) {
+    if (!*stalled_ms) *stalled_ms = stall_deadline(channel);
+    if (!*stalled_ms || (channel->deadline_ms && channel->deadline_ms <= *stalled_ms))
+        return wait_for_socket(channel, false, channel->deadline_ms);
+
+    int err = wait_for_socket(channel, false, *stalled_ms);
+    channel->has_stalled = err == OE_TIMEOUT;
+    return err;
+}
+
 /* Until n bytes are unread. */
 static int fill(struct sql_channel *channel, size_t n) {
+    int64_t stalled_ms = 0;
     while (count_unread(channel) < n) {
         if (is_late(channel)) return OE_TIMEOUT;
 
@@ -68,9 +85,10 @@ static int fill(struct sql_channel *channel, size_t n) {
         ssize_t got = stream_recv(&channel->stream, room, PIECE);
         if (got > 0) {
             channel->in.len += (size_t)got;
+            stalled_ms = 0;
             continue;
         }
-        int err = got == OE_AGAIN ? wait_for_socket(channel, false, channel->deadline_ms) : OE_CLOSED;
+        int err = got == OE_AGAIN ? wait_for_bytes(channel, &stalled_ms) : OE_CLOSED;
         if (err) return err;
     }
     return 0;
@@ -106,19 +124,26 @@ static int take_length(struct sql_channel *channel, size_t *body_bytes) {
     return 0;
 }
 
-int sql_channel_receive(struct sql_channel *channel, size_t most, char *kind, struct kstr *body) {
-    struct kstr letter;
-    int err = take(channel, 1, &letter);
-    if (err) return err;
-    *kind = letter.s[0];
-
+static int take_body(struct sql_channel *channel, size_t most, struct kstr *body) {
     size_t n;
-    err = take_length(channel, &n);
+    int err = take_length(channel, &n);
     if (err) return err;
     if (n <= most) return take(channel, n, body);
 
     err = skip(channel, n);
     return err ? err : OE_LIMIT;
+}
+
+int sql_channel_receive(struct sql_channel *channel, size_t most, char *kind, struct kstr *body) {
+    struct kstr letter;
+    int err = take(channel, 1, &letter);
+    if (!err) {
+        *kind = letter.s[0];
+        channel->expects_message = true;
+        err = take_body(channel, most, body);
+    }
+    channel->expects_message = false;
+    return err;
 }
 
 bool sql_channel_await(struct sql_channel *channel, size_t most, int ms) {

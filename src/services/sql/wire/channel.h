@@ -9,7 +9,11 @@
 struct sql_channel {
     struct stream stream;
     int64_t deadline_ms; /* for every call that waits; monotonic. 0: none */
-    struct strbuf in;    /* its bytes from in_at on are not taken yet */
+    /* How long the peer may be silent within a message, or before one that is expected. 0: forever. */
+    int64_t stall_ms;
+    bool expects_message; /* sql_channel_receive resets it */
+    bool has_stalled;     /* that was the reason for OE_TIMEOUT */
+    struct strbuf in;     /* its bytes from in_at on are not taken yet */
     size_t in_at;
     struct strbuf out; /* append messages here */
     size_t out_at;     /* so many of its bytes have left */

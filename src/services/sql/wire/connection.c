@@ -3,7 +3,7 @@
  *
  *   1. A statement that has waited too long for its turn is refused.
  *   2. A backend is killed if it continues for `kill_ms` after its time limit, a cancel, or the order to end.
- *   3. A client that does not read for `send_ms` counts as gone.
+ *   3. A client that does not read for `send_ms` counts as gone. The backend sees one that stops sending.
  *   4. The backend of a client that has gone is told to end, after a moment for what that has sent last.
  *   5. If all backends together have more memory than `total_bytes`, the user who has the most loses the
  *      largest. They are measured: most need a small part of their own limit, and one that has no place keeps

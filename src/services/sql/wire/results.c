@@ -1,6 +1,7 @@
 #include "services/sql/wire/results.h"
 
 #include "base/container_of.h"
+#include "kafka/config/sql.h"
 #include "services/sql/wire/reply.h"
 
 /* How long a statement keeps its place while it waits for its client. */
@@ -18,6 +19,13 @@ static struct strbuf *output_of(struct sql_receiver *receiver) { return &results
 static int fail_connection(struct sql_results *results, struct sql_error *error) {
     results->has_lost_client = true;
     return sql_fail(error, "08006", "connection to client lost");
+}
+
+int sql_results_fail_stalled(struct sql_results *results, struct sql_error *error) {
+    results->has_lost_client = true;
+    sql_fail(error, "08006", "terminating connection because the client has stopped sending");
+    return sql_add_detail(error,
+                          "It has been silent within a message or a COPY for " CONFIG_SQL "send.timeout.ms.");
 }
 
 static int flush_results(struct sql_results *results, struct sql_error *error) {
@@ -119,7 +127,10 @@ static int read_copy(struct sql_receiver *receiver, struct kstr *data, struct sq
         char kind = 0;
         bool pauses = !sql_channel_await(results->channel, SQL_MESSAGE_MAX, COPY_MAX_WAIT_MS);
         if (pauses) sql_control_pause(results->control);
+
+        results->channel->expects_message = true;
         int err = sql_channel_receive(results->channel, SQL_MESSAGE_MAX, &kind, data);
+        if (err == OE_TIMEOUT) return sql_results_fail_stalled(results, error);
         if (err && err != OE_LIMIT) return fail_connection(results, error);
         if (pauses && sql_control_resume(results->control, error)) return OE_INVALID;
         if (sql_control_check(results->control, error)) return OE_INVALID;

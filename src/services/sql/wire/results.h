@@ -22,5 +22,7 @@ struct sql_results {
 void sql_results_init(struct sql_results *results, struct sql_channel *channel);
 /* When the output has the outcome of all commits so far: sends it, if one is owed. */
 void sql_results_tell_outcome(struct sql_results *results);
+/* For a channel that has stalled. The connection then ends. Returns OE_INVALID. */
+int sql_results_fail_stalled(struct sql_results *results, struct sql_error *error);
 
 #endif

@@ -20,7 +20,7 @@ struct sql_settings {
     int64_t statement_ms;       /* 0: no limit */
     int64_t login_ms;           /* for all of the start-up */
     int64_t check_ms;           /* after this long, the cluster is asked again whether the login is valid */
-    int64_t send_ms;            /* how long a client may leave a result unread */
+    int64_t send_ms;            /* how long a client may leave a result unread, or stall while it sends */
     int64_t kill_ms;            /* how long a statement may take to stop, before its process is killed */
 
     /* limits for continuous queries */
