@@ -2,7 +2,8 @@
  * drops what does not fit into the socket's buffer, and counts it.
  *
  * A connection holds memory only for an unfinished message. Connections beyond the limit are not refused,
- * which would lose what they have sent: they stay in the listener's backlog. */
+ * which would lose what they have sent: they stay in the listener's backlog. A silent connection is closed
+ * only to make room for one of those, since its sender may lose a message before it notices the close. */
 #include "services/collect/syslog/receiver.h"
 
 #include "base/container_of.h"
@@ -20,6 +21,7 @@ enum {
     CONNECTIONS_MAX = 1024,
     BACKLOG = 1024,
     ACCEPT_PAUSE_MS = 200,
+    SILENT_MS = 30000, /* then a connection makes way for one that waits */
     READ_BYTES = 64 << 10,
     UDP_BUFFER_BYTES = 8 << 20,
     /* At the end, these are enough to empty a socket's buffer, and a sender that keeps sending cannot delay
@@ -36,6 +38,7 @@ struct connection {
     struct syslog_framer framer;
     char *unfinished; /* or NULL */
     int32_t unfinished_len;
+    int64_t heard_ms; /* monotonic: its last bytes, or its start */
 };
 
 /* A socket that listens for connections or receives datagrams. */
@@ -105,6 +108,7 @@ static int connection_read(struct connection *connection) {
     ssize_t n = socket_recv(connection->socket.fd, receiver->stream + held, READ_BYTES);
     if (n <= 0) return n == OE_AGAIN ? OE_AGAIN : OE_CLOSED;
 
+    connection->heard_ms = clock_mono_ms();
     struct kstr bytes = {receiver->stream, held + (int32_t)n};
     if (held) memcpy(receiver->stream, connection->unfinished, (size_t)held);
     queue_messages(connection, &bytes, false);
@@ -146,7 +150,8 @@ static int accept_connection(struct listener *listener) {
     if (fd < 0) return fd == OE_CLOSED ? 0 : fd;
 
     struct connection *connection = xmalloc(sizeof *connection);
-    *connection = (struct connection){{on_connection_events, fd}, receiver, receiver->connections.n, peer};
+    *connection = (struct connection){
+        {on_connection_events, fd}, receiver, receiver->connections.n, peer, .heard_ms = clock_mono_ms()};
     int err = loop_add(receiver->loop, &connection->socket, LOOP_READ);
     if (err) {
         receiver->queue->lost++;
@@ -156,6 +161,25 @@ static int accept_connection(struct listener *listener) {
     }
     vec_push(&receiver->connections, connection);
     return 0;
+}
+
+/* The connection that has been silent for longest, if that is long enough to close it. Otherwise NULL. */
+static struct connection *find_silent_connection(struct syslog_receiver *receiver) {
+    struct connection *oldest = NULL;
+    vec_each (each, &receiver->connections)
+        if (!oldest || (*each)->heard_ms < oldest->heard_ms) oldest = *each;
+    return oldest && clock_mono_ms() - oldest->heard_ms >= SILENT_MS ? oldest : NULL;
+}
+
+/* A connection may only seem silent, because the thread has waited for the queue. So it is read first. */
+static void close_silent_connection(struct syslog_receiver *receiver) {
+    struct connection *connection = find_silent_connection(receiver);
+    if (!connection || !connection_read(connection)) return;
+
+    LOG_LIMITED(LOG_WARN, "collect",
+                "syslog has %d connections, and closes the silent one from %s for a new one",
+                receiver->connections.n, connection->peer.host);
+    connection_close(connection);
 }
 
 static void on_listener_events(struct loop_fd *socket, uint32_t events) {
@@ -171,13 +195,19 @@ static void on_listener_events(struct loop_fd *socket, uint32_t events) {
         LOG_LIMITED(LOG_WARN, "collect", "syslog has %d connections, and new ones wait until others close",
                     receiver->connections.n);
 
+    /* The timer closes a silent connection, since the loop may still have an event for that. */
+    bool can_make_room = err == OE_LIMIT && find_silent_connection(receiver);
     loop_change(receiver->loop, socket, 0);
-    loop_timer_set(receiver->loop, &listener->accept_timer, loop_now(receiver->loop) + ACCEPT_PAUSE_MS);
+    loop_timer_set(receiver->loop, &listener->accept_timer,
+                   loop_now(receiver->loop) + (can_make_room ? 1 : ACCEPT_PAUSE_MS));
 }
 
 static void on_accept_timer(struct timer *timer) {
     struct listener *listener = container_of(timer, struct listener, accept_timer);
-    loop_change(listener->receiver->loop, &listener->socket, LOOP_READ);
+    struct syslog_receiver *receiver = listener->receiver;
+
+    if (receiver->connections.n >= receiver->connections_max) close_silent_connection(receiver);
+    loop_change(receiver->loop, &listener->socket, LOOP_READ);
 }
 
 static void drain_open_connections(struct syslog_receiver *receiver) {
