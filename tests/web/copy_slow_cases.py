@@ -272,6 +272,27 @@ def the_list_of_replays_has_gaps_and_forgets():
 
 
 @story
+def the_list_of_replays_forgets_deleted_topics() -> None:
+    with console() as web:
+        for topic in ("dlq", "other", "a"):
+            create(web, topic)
+        former, other = (web.ask(f"/api/topics/{topic}/partitions")[1][0]["topic_id"] for topic in ("dlq", "other"))
+        write(web, "dlq", letters(b"a"))
+        equal(replay(web), (1, 0), "the first replay")
+        write(web, "__ottla_replays", [(f"{other}/0/0/0/1".encode(), f"{NOW} 0-0".encode(), [])])
+
+        equal(web.v3("topics/dlq", "DELETE")[0], 204, "the deletion")
+        create(web, "dlq")
+        write(web, "dlq", letters(b"a"))
+        equal(replay(web), (1, 0), "the replay from the new topic")
+
+        said = run([ottla_binary(), "consume", "__ottla_replays", "-e", "-f", "json", "-b", web.bootstrap])
+        newest = {record["key"]: record["value"] for record in map(json.loads, said.splitlines())}
+        marked = {key.split("/")[0] for key, value in newest.items() if value}
+        equal((former in marked, other in marked, len(marked)), (False, True, 2), "the topics that have marks")
+
+
+@story
 def a_replay_says_when_it_is_not_recorded():
     settings = {**AUTHORIZER, "super.users": "User:admin", "allow.everyone.if.no.acl.found": "true"}
     with Broker("ottla", extra=settings) as broker, Web(broker.start().bootstrap) as web:

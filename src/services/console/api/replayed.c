@@ -8,7 +8,9 @@
 #include "base/number.h"
 #include "base/search.h"
 #include "base/sort.h"
+#include "client/admin/send.h"
 #include "client/state/log.h"
+#include "kafka/wire/kerr.h"
 #include "services/console/api/message_query.h"
 #include "services/console/api/rights.h"
 #include "services/console/routes.h"
@@ -18,6 +20,7 @@ enum {
     RECORDS_PER_BATCH = 40,
     TIMEOUT_MS = 5000,
     TOMBSTONES_MAX = 500, /* for one portion */
+    TOPICS_ASKED = 1000,
 };
 
 static const char NO_MEMORY[] = REPLAYS_TOPIC " takes too much memory";
@@ -66,17 +69,24 @@ static void parse_record(struct replayed *replayed, const struct state_record *r
     replayed->ranges_n = n;
 }
 
-/* Keeps the topic's records that no tombstone has deleted, and returns their number. */
-static int keep_live_records(const struct replayed *replayed, struct state_record *records, int n) {
+/* Keeps the topic's records that no tombstone has deleted, and returns their number. Notes the keys of the
+ * others. */
+static int keep_live_records(struct replayed *replayed, struct state_record *records, int n) {
     int kept = 0;
     sort_by(records, n, key);
+    replayed->other_keys = arena_calloc(&replayed->admin->arena, (size_t)n + 1, sizeof *replayed->other_keys);
+    replayed->other_keys_n = 0;
 
     for (int i = 0, next; i < n; i = next) {
         bool is_deleted = false;
         for (next = i; next < n && !strcmp(records[next].key, records[i].key); next++)
             is_deleted |= !records[next].value;
-        bool is_own = strstr(records[i].key, replayed->signature);
-        if (!is_deleted && !is_own && is_of_topic(replayed, records[i].key)) records[kept++] = records[i];
+        if (is_deleted || strstr(records[i].key, replayed->signature)) continue;
+
+        if (is_of_topic(replayed, records[i].key))
+            records[kept++] = records[i];
+        else if (replayed->other_keys)
+            replayed->other_keys[replayed->other_keys_n++] = records[i].key;
     }
     return kept;
 }
@@ -221,6 +231,65 @@ static const char *write_ranges(struct replayed *replayed, const struct replayed
     return NULL;
 }
 
+/* ---- deleted topics ---- */
+
+static bool read_topic_id(const char *key, struct uuid *id) {
+    char text[UUID_TEXT];
+    snprintf(text, sizeof text, "%.*s", UUID_TEXT - 1, key);
+    return !uuid_parse(text, id) && key[strlen(text)] == '/';
+}
+
+/* Keeps those of the topics that the broker says do not exist, and returns how many that are. One that the
+ * user may not describe has another error. */
+static int keep_unknown_topics(struct admin *admin, int32_t broker,
+                               struct metadata_request_metadata_request_topic *topics, int n) {
+    struct metadata_request request = {.topics = topics, .topics_n = n};
+    struct metadata_response response;
+    if (admin_send_node(admin, broker, TIMEOUT_MS, API_METADATA, &request, &response)) return 0;
+
+    int kept = 0;
+    for (int32_t i = 0; i < response.topics_n && kept < n; i++)
+        if (response.topics[i].error_code == KERR_UNKNOWN_TOPIC_ID)
+            topics[kept++].topic_id = response.topics[i].topic_id;
+    return kept;
+}
+
+/* Fills `topics` with up to TOPICS_ASKED of the other topics that have been deleted, and returns how many.
+ * Every broker must say so, because one that lags may not know a new topic. */
+static int find_deleted_topics(const struct replayed *replayed,
+                               struct metadata_request_metadata_request_topic *topics) {
+    int n = 0;
+    for (int i = 0; i < replayed->other_keys_n && n < TOPICS_ASKED; i++) {
+        struct uuid id;
+        if (read_topic_id(replayed->other_keys[i], &id) && (!n || !uuid_equal(&id, &topics[n - 1].topic_id)))
+            topics[n++] = (typeof(*topics)){.topic_id = id, .name = KSTR_NULL};
+    }
+
+    const int32_t *brokers;
+    int brokers_n;
+    if (!n || admin_try_nodes(replayed->admin, &brokers, &brokers_n) || !brokers_n) return 0;
+    for (int i = 0; n && i < brokers_n; i++) n = keep_unknown_topics(replayed->admin, brokers[i], topics, n);
+    return n;
+}
+
+/* Returns how many tombstones it has put into `out`. */
+static int delete_other_topics(const struct replayed *replayed, struct state_record *out, int most) {
+    struct metadata_request_metadata_request_topic deleted[TOPICS_ASKED];
+    int deleted_n = find_deleted_topics(replayed, deleted), n = 0;
+
+    for (int i = 0; deleted_n && i < replayed->other_keys_n && n < most; i++) {
+        struct uuid id;
+        if (!read_topic_id(replayed->other_keys[i], &id)) continue;
+
+        int k = 0;
+        while (k < deleted_n && !uuid_equal(&id, &deleted[k].topic_id)) k++;
+        if (k < deleted_n) out[n++] = (struct state_record){replayed->other_keys[i]};
+    }
+    return n;
+}
+
+/* ---- saving ---- */
+
 void replayed_save(struct replayed *replayed, struct replayed_range *letters, int n,
                    int64_t (*log_start)(const void *ctx, int32_t partition), const void *ctx) {
     if (!n || replayed->unwritable) return;
@@ -236,6 +305,10 @@ void replayed_save(struct replayed *replayed, struct replayed_range *letters, in
         if (range->key && range->last < log_start(ctx, range->partition))
             tombstones[tombstones_n++] = (struct state_record){range->key};
     }
+
+    /* Once for each replay, which may have many portions. */
+    tombstones_n += delete_other_topics(replayed, tombstones + tombstones_n, TOMBSTONES_MAX - tombstones_n);
+    replayed->other_keys_n = 0;
     if (tombstones_n) (void)save_records(replayed, tombstones, tombstones_n, 0);
 }
 

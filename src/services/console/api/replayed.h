@@ -8,6 +8,7 @@
  *   2. An offset that is used again is not taken for replayed: a recreated topic has another id, and a letter
  *      that follows a truncation has another leader epoch. Timestamps alone would not do, because a dead
  *      letter may keep that of its original. They decide only where epochs are missing or used again.
+ *   3. A replay deletes the records about letters that are gone, and about topics that are.
  *
  * It uses the user's login, blocks, and runs on the request's worker. Memory is from the request's arena. */
 #ifndef OTTLA_SERVICES_CONSOLE_API_REPLAYED_H
@@ -32,6 +33,8 @@ struct replayed {
     char signature[20];            /* random; the keys of the records that it saves end with it */
     struct replayed_range *ranges; /* by partition and first offset */
     int ranges_n;
+    const char **other_keys; /* the keys of the records about other topics, sorted */
+    int other_keys_n;
 
     const char *unreadable; /* why earlier replays are not known, or NULL */
     const char *unwritable; /* why this one cannot be recorded, or NULL */
