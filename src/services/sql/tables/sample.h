@@ -6,6 +6,8 @@
 #ifndef OTTLA_SERVICES_SQL_TABLES_SAMPLE_H
 #define OTTLA_SERVICES_SQL_TABLES_SAMPLE_H
 
+#include <stdatomic.h>
+
 #include "base/vec.h"
 #include "kafka/record/record.h"
 #include "services/sql/tables/cluster.h"
@@ -36,6 +38,7 @@ struct sql_sample {
     bool lacks_remote;                /* records were passed over because the remote store was down */
     int64_t offsets_read, bytes_read; /* so far */
     int64_t sampled_ms;               /* monotonic; 0: it is due */
+    atomic_int holders;               /* the snapshots that have found its topic */
     char topic[];
 };
 

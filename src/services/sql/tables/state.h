@@ -20,7 +20,8 @@ struct sql_tables {
 
     /* Protects the fields down to the next blank line, the samples, and what snapshots have found. */
     struct mutex lock;
-    struct hashmap samples; /* by topic; they live as long as the tables */
+    struct hashmap samples; /* by topic */
+    size_t samples_kept;    /* by the last search for those of deleted topics */
     struct sql_ends *ends;  /* that snapshots share; NULL: none has needed them yet */
     int64_t transactions;   /* how many have ended */
     struct schema_store *store;

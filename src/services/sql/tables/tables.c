@@ -5,6 +5,7 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "client/admin/access/hidden.h"
 #include "client/schemas/schema_store.h"
 #include "kafka/record/murmur2.h"
@@ -18,7 +19,8 @@
 
 enum {
     SNAPSHOT_MEMORY_MAX = 512 << 20,
-    FULL_SAMPLES_MAX = 8, /* a statement about more topics is one about the catalog */
+    FULL_SAMPLES_MAX = 8,   /* a statement about more topics is one about the catalog */
+    SAMPLES_UNCHECKED = 64, /* so many are kept without asking whether their topics exist */
     /* Below 2^31, because some drivers keep an OID in a signed integer. */
     FIRST_TOPIC_OID = 20000,
     TOPIC_OIDS = 1000000000, /* pairs of them: public.TOPIC and latest.TOPIC */
@@ -105,7 +107,10 @@ struct sql_snapshot *sql_snapshot_take(struct sql_tables *tables) {
 void sql_snapshot_release(struct sql_snapshot *snapshot) {
     if (!snapshot) return;
 
-    hashmap_each (struct found_topic, found, &snapshot->found) sql_layout_free(&found->layout);
+    hashmap_each (struct found_topic, found, &snapshot->found) {
+        sql_layout_free(&found->layout);
+        found->whole.sample->holders--;
+    }
     hashmap_free(&snapshot->found);
     arena_free(&snapshot->arena);
     sql_row_memory_release(snapshot->row_memory);
@@ -318,10 +323,40 @@ static int read_registry(struct sql_snapshot *snapshot, struct sql_error *error)
     return err;
 }
 
+static bool is_sample_in_use(struct sql_tables *tables, const struct sql_sample *sample) {
+    vec_each (written, &tables->written)
+        if (*written == sample) return true;
+    return sample->holders > 0;
+}
+
+/* With the lock. If the topics cannot be listed, all samples stay. */
+static void forget_deleted_topics(struct sql_tables *tables) {
+    struct pooled_client *pooled = pooled_client_take(&tables->cluster.pool);
+    struct metadata_response metadata;
+    if (!admin_metadata(&pooled->admin, NULL, 0, &metadata)) {
+        sort_by(metadata.topics, metadata.topics_n, name);
+
+        struct hashmap_entry *entry;
+        for (size_t i = 0; (entry = hashmap_next(&tables->samples, &i));) {
+            const struct sql_sample *sample = entry->value;
+            if (sorted_find(metadata.topics, metadata.topics_n, name, kstr_of(sample->topic)) ||
+                is_sample_in_use(tables, sample))
+                continue;
+            sql_sample_destroy(hashmap_del(&tables->samples, sample->topic, strlen(sample->topic)));
+            i--;
+        }
+    }
+
+    pooled_client_return(pooled);
+    tables->samples_kept = tables->samples.count;
+}
+
 static struct sql_sample *find_sample(struct sql_tables *tables, const char *topic) {
     struct sql_sample *sample = hashmap_get(&tables->samples, topic, strlen(topic));
     if (sample) return sample;
 
+    if (tables->samples.count >= SAMPLES_UNCHECKED && tables->samples.count >= 2 * tables->samples_kept)
+        forget_deleted_topics(tables);
     sample = sql_sample_create(topic);
     hashmap_put(&tables->samples, sample->topic, strlen(topic), sample);
     return sample;
@@ -379,6 +414,7 @@ static void make_tables(struct sql_snapshot *snapshot, const struct sql_topic *t
                                       .sample_lock = &snapshot->tables->lock,
                                       .warnings = &snapshot->tables->warnings,
                                       .pending = snapshot->pending};
+    sample->holders++;
     found->latest = found->whole;
     found->latest.is_latest = true;
     found->latest.relation.schema = "latest";
