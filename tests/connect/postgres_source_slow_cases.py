@@ -626,5 +626,23 @@ def taking_over_and_handing_back():
             equal([value["after"]["id"] for value in values_of(node.records("two.public.items"))], [-3, -2, -1], "the other's rows")
 
 
+@case(seconds=900, needs=())
+def dropped_tables_are_forgotten() -> None:
+    """Only a new session does that. It must not begin again and again because of one large transaction."""
+    with logical_postgres(max_locks_per_transaction="1024") as database, ConnectNode() as node:
+        database.rows(ITEMS)
+        start(node, database, "one", {"table.include.list": "public.items"})
+        first = database.rows("select pid from pg_stat_replication")
+
+        scratch = "".join(f"create table t{n} as select 1; drop table t{n}; " for n in range(1100))
+        database.rows(f"{scratch}insert into items values (1)")
+        wait_for(lambda: database.rows("select pid from pg_stat_replication") not in ([], first), "a new session", TIMEOUT, 0.2)
+        second = database.rows("select pid from pg_stat_replication")
+
+        database.rows("insert into items values (2)")
+        equal([change["after"]["id"] for change in values_of(node.wait_records(TOPIC, 2))], [1, 2], "the rows")
+        equal(database.rows("select pid from pg_stat_replication"), second, "the session")
+
+
 if __name__ == "__main__":
     main()

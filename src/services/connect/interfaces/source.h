@@ -36,6 +36,7 @@ struct source_batch {
 
     const struct connect_schemas *schemas; /* the source's pool */
     bool is_in_snapshot;                   /* the source sets it while a new instance would begin all over */
+    bool wants_restart; /* the source sets it if it holds much that a new instance would not */
 
     const struct source_schema_note *notes; /* the instance owns them; they stay from poll to poll */
     int notes_n;
@@ -43,7 +44,7 @@ struct source_batch {
 
 /* A new instance begins with an empty pool. */
 static inline bool source_batch_needs_restart(const struct source_batch *batch) {
-    return !batch->is_in_snapshot && connect_schemas_is_crowded(batch->schemas);
+    return !batch->is_in_snapshot && (batch->wants_restart || connect_schemas_is_crowded(batch->schemas));
 }
 
 struct direct_task;

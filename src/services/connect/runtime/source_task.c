@@ -89,7 +89,7 @@ static int take_over(struct connect_run *run, struct producer **producer, struct
     }
 }
 
-/* 0: the source's pool of schemas has grown so much that a new attempt should begin. */
+/* 0: the source or its pool of schemas has grown so much that a new attempt should begin. */
 static int pass_batches(struct connect_run *run, void *instance, struct connect_source_writer *writer,
                         struct source_batch *batch, struct connect_error *error) {
     const struct connect_source *source = run->connector->source;

@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "services/connect/connectors/postgres/source/catalog.h"
 
-enum { VISIBILITY_TRIES = 100, VISIBILITY_PAUSE_MS = 20 };
+enum { VISIBILITY_TRIES = 100, VISIBILITY_PAUSE_MS = 20, RELATIONS_A_CHECK = 1000 };
 
 /* The server describes a table before its first change, and again after the table has changed. */
 struct relation {
@@ -114,6 +114,9 @@ static int add_relation(struct cdc_changes *changes, const struct pgoutput_relat
         relation = xcalloc(1, sizeof *relation);
         relation->id = described->id;
         hashmap_put(&changes->relations, &relation->id, sizeof relation->id, relation);
+
+        /* A new session would describe these again, so they must not cause one. */
+        if (!cdc_changes_is_catching_up(changes)) changes->unchecked_relations++;
     }
 
     if (relation->table) vec_push(&changes->replaced, relation->table);
@@ -137,6 +140,24 @@ static int refresh_labels(struct cdc_changes *changes, const struct relation *re
             return cdc_fail_size(relation->table, error);
         return add_relation(changes, &message.relation, relation->message, error);
     }
+    return 0;
+}
+
+int cdc_changes_check_dropped(struct cdc_changes *changes, bool *is_due, struct connect_error *error) {
+    *is_due = false;
+    if (changes->unchecked_relations < RELATIONS_A_CHECK ||
+        cdc_position_is_in_transaction(&changes->position))
+        return 0;
+    changes->unchecked_relations = 0;
+
+    struct pg_result *result;
+    int rc = cdc_query(changes->catalog, &result, error,
+                       "SELECT 2 * count(*) < %zu FROM pg_class WHERE relkind IN ('r', 'p')",
+                       changes->relations.count);
+    if (rc) return rc;
+
+    *is_due = postgres_bool(changes->catalog, result, 0, 0);
+    changes->catalog->pq.clear(result);
     return 0;
 }
 

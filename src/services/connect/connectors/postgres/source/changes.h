@@ -24,6 +24,7 @@ struct cdc_changes {
     /* private */
     struct cdc_position resumed; /* as stored; zeroed once the stream has passed it */
     struct hashmap relations;
+    int unchecked_relations;          /* new ones since cdc_changes_check_dropped last asked */
     VEC(struct cdc_table *) replaced; /* records of the current batch may point into them */
     char *origin;                     /* replication origin of the transaction, or NULL */
     int64_t origin_lsn;
@@ -41,6 +42,10 @@ void cdc_changes_begin_batch(struct cdc_changes *changes);
 /* The frame need not outlive the call. */
 int cdc_changes_add(struct cdc_changes *changes, const struct pgoutput_frame *frame,
                     struct source_batch *batch, struct connect_error *error);
+/* The stream does not say when a table is dropped, and describes each table only once in a session. So only a
+ * new session gets rid of their descriptions. *is_due: most are of dropped tables, and the stream is between
+ * transactions. Seldom asks the catalog. */
+int cdc_changes_check_dropped(struct cdc_changes *changes, bool *is_due, struct connect_error *error);
 /* While this is so, the position is behind the stored one, and must not be stored. */
 static inline bool cdc_changes_is_catching_up(const struct cdc_changes *changes) {
     return changes->resumed.commit_lsn;

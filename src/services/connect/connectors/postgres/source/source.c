@@ -430,7 +430,9 @@ static int poll_stream(struct source *source, struct source_batch *batch, int wa
     int rc = cdc_stream_poll(stream, batch, wait_ms, &is_to_store, error);
     if (stream->changes.is_history_lost && recovers_by_snapshot(&source->settings))
         return request_snapshot(source, batch, error);
+    if (!rc) rc = cdc_changes_check_dropped(&stream->changes, &batch->wants_restart, error);
     if (rc) return rc;
+    is_to_store |= batch->wants_restart; /* or the next instance would come by the same tables */
 
     /* The two clocks may differ. */
     const struct cdc_position *position = &stream->changes.position;
