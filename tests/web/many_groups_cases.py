@@ -3,6 +3,7 @@
 import collections
 import contextlib
 import json
+import re
 import struct
 from collections.abc import Iterator
 from typing import Any
@@ -31,12 +32,15 @@ class Cluster:
         fill(c, "orders", 10)
         coordinated(c, "job-0")
 
-        topics = [{"name": "orders", "partitions": [{"partitionIndex": 0, "committedOffset": 3}]}]
+        self.commit_jobs(jobs, ["orders"])
+
+    def commit_jobs(self, jobs: int, names: list[str]) -> None:
+        topics = [{"name": name, "partitions": [{"partitionIndex": 0, "committedOffset": 3}]} for name in names]
         for first in range(0, jobs, 100):
             for job in range(first, first + 100):
-                c.send("OffsetCommit", 2, groupId=f"job-{job}", topics=topics)
+                self.c.send("OffsetCommit", 2, groupId=f"job-{job}", topics=topics)
             for _ in range(100):
-                c.receive()
+                self.c.receive()
 
     def ottla(self, *words: str) -> Any:
         return json.loads(run([ottla_binary(), *words, "--json", "-b", self.proxy.address]))
@@ -154,6 +158,24 @@ def health_judges_dormant_groups_too() -> None:
             return said if "group job-2000 has lost 7 records of returns" in said else ""
 
         check("could not be checked" not in wait_for(health, "the loss"), "some groups are unknown")
+
+
+@case(needs=())
+def health_says_how_many_dormant_groups_it_has_left_out() -> None:
+    """Each has lost records of ten topics, which is more than it has memory for."""
+    with cluster_with(0, stall_threshold_ms=100) as cluster:
+        topics = [f"t{n}" for n in range(10)]
+        for topic in topics:
+            create(cluster.c, topic)
+            fill(cluster.c, topic, 10)
+        cluster.commit_jobs(2100, topics)
+        cluster.c.call("DeleteRecords", 2, topics=[{"name": t, "partitions": [{"partitionIndex": 0, "offset": 8}]} for t in topics], timeoutMs=20000)
+
+        def health() -> str:
+            said = run([ottla_binary(), "cluster", "health", "-b", cluster.broker.bootstrap])
+            return said if re.search(r"consumer groups could not be checked: there was no time for \d+ of them", said) else ""
+
+        check("GroupLostRecords holds for" in wait_for(health, "the groups that are left out"), "the others are not counted")
 
 
 if __name__ == "__main__":

@@ -57,6 +57,7 @@ static const struct area {
     {"Transaction", "transactions", LABEL_TOPIC},
     {"Tier", "tiered storage", LABEL_TOPIC},
     {"Group", "consumer groups", LABEL_GROUP},
+    {"DeadLetters", "consumer groups", LABEL_GROUP},
     {"Connector", "connectors", LABEL_CONNECTOR},
     {"Slot", "replication slots", LABEL_CONNECTOR},
     {"Query", "continuous queries", LABELS},

@@ -487,10 +487,14 @@ static void test_ended_jobs_leave_room_for_an_outage(void **state) {
     w.survey.readers_n--;
     AFTER(2 * MINUTE, "-GroupGone ");
 
-    /* Once their excuse has ended, they have only the usual room. */
+    /* Without their excuse they fire, but leave room for a group that has just stopped. */
     for (int i = 0; i < JOBS; i++) readers[i].facts.timed_out = true;
     pass(10 * MINUTE);
-    assert_int_equal(w.told.len, (ALERTS_OF_A_RULE + 1) * strlen("+GroupGone "));
+    assert_int_equal(w.told.len, (ALERTS_OF_A_RULE / 2 + 1) * strlen("+GroupGone "));
+    strbuf_reset(&w.told);
+
+    readers[w.survey.readers_n++].facts.left_ms = 2 * (int64_t)MINUTE;
+    AFTER(2 * MINUTE, "+GroupGone ");
 }
 
 static void test_silenced_alerts_leave_room_for_others(void **state) {

@@ -31,6 +31,12 @@ static bool is_paused(const struct evaluation *e, const char *group) {
     return find_paused_sink(e, group) != NULL;
 }
 
+/* Jobs may leave any number of such groups behind, and each may lose records to retention. */
+static bool is_abandoned(const struct seen_reader *r) {
+    bool has_just_left = r->facts.left_ms >= 0 && r->facts.left_ms < EVENT_RECENT_MS;
+    return r->empty && !has_just_left && !r->outside_ran_ms;
+}
+
 /* which: bits of enum readers. */
 static void each_reader(struct evaluation *e, unsigned which,
                         void (*check)(struct evaluation *e, const struct seen_reader *r,
@@ -41,12 +47,14 @@ static void each_reader(struct evaluation *e, unsigned which,
         struct subject s = {.labels = {[LABEL_TOPIC] = r->topic, [LABEL_GROUP] = r->group}};
         if (!(which & PAUSED_TOO) && is_paused(e, r->group)) continue;
 
+        e->is_abandoned = is_abandoned(r);
         if (!r->topic)
             evaluation_mark_unknown(e, LABEL_GROUP, r->group);
         else if (e->values->all || e->former_values.all ||
                  (!r->internal && ((which & EMPTY_TOO) || !r->empty || evaluation_is_firing(e, &s))))
             check(e, r, &s);
     }
+    e->is_abandoned = false;
 }
 
 /* Has the operator left the rule as it is? One who has chosen values wants to hear of doubtful cases too. */

@@ -208,7 +208,11 @@ static size_t room_for(const struct judge *j, const struct subject *s) {
 static bool has_room(const struct evaluation *e, const struct subject *s, bool is_quiet) {
     const struct rule_state *r = &e->judge->rules[e->rule];
     ASSERT(r->quiet_n <= r->alerts.count);
-    return (is_quiet ? r->quiet_n : r->alerts.count - r->quiet_n) < room_for(e->judge, s);
+    size_t room = room_for(e->judge, s);
+    if (is_quiet) return r->quiet_n < room;
+
+    if (e->is_abandoned) room -= ALERTS_OF_A_RULE / 2;
+    return r->alerts.count - r->quiet_n < room;
 }
 
 static bool is_silenced(const struct evaluation *e, const struct alert *finding) {
@@ -216,8 +220,9 @@ static bool is_silenced(const struct evaluation *e, const struct alert *finding)
     return j->is_silenced && j->is_silenced(j->silences, finding, e->now.wall_ms);
 }
 
-static void leave_out(struct left_out *left_out, const struct node_set *blamed) {
+static void leave_out(struct left_out *left_out, const struct node_set *blamed, bool is_abandoned) {
     left_out->n++;
+    left_out->has_abandoned |= is_abandoned;
     node_set_add_all(&left_out->blamed, blamed->ids, blamed->n);
     left_out->blamed.is_partial |= blamed->is_partial || !blamed->n;
 }
@@ -264,7 +269,7 @@ void evaluation_fire(struct evaluation *e, const struct subject *s, const char *
     bool needs_room = !a || (!a->firing && a->is_quiet != is_quiet);
     if (needs_room && last >= 0 && !has_room(e, s, is_quiet)) {
         if (a) drop(e->judge, a);
-        leave_out(is_quiet ? &e->quiet_left_out : &e->left_out, &blamed);
+        leave_out(is_quiet ? &e->quiet_left_out : &e->left_out, &blamed, e->is_abandoned);
         mark_blind(e, (enum label)last, s->labels[last], 0); /* a peer may have found room for it */
         return;
     }
@@ -330,6 +335,9 @@ static void count_left_out(struct evaluation *e) {
     if (!counted->n || (is_quiet && evaluation_is_firing(e, &cluster))) return;
 
     const char *cause = make_text(e, "a rule names at most %d subjects", ALERTS_OF_A_RULE);
+    if (e->left_out.has_abandoned)
+        cause = make_text(e, "%s, and keeps half of that for groups that are in use", cause);
+
     if (is_quiet) {
         evaluation_excuse(e);
         cause = make_text(e, "%s that are silenced or may be intended", cause);

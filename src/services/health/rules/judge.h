@@ -111,6 +111,7 @@ bool judge_has_cleared(const struct judge *j, const struct alert *a);
 /* The findings for which a rule had no room. */
 struct left_out {
     int n;
+    bool has_abandoned;
     struct node_set blamed;
 };
 
@@ -124,8 +125,9 @@ struct evaluation {
     bool is_blind;         /* the function sets it if it cannot judge any subject that it has not found */
     const char *why_blind; /* it may set the reason for that, or for evaluation_mark_unknown */
     bool is_advice;        /* it sets this if what it finds next has only the severity `info` */
-    enum alert_wait wait;  /* it sets this if the subject that it finds next waits for something */
-    int64_t delay_ms;      /* it sets this if what it finds next must last longer than the rule's `for` */
+    bool is_abandoned; /* it sets this while it judges a subject that nobody uses, which has half the room */
+    enum alert_wait wait; /* it sets this if the subject that it finds next waits for something */
+    int64_t delay_ms;     /* it sets this if what it finds next must last longer than the rule's `for` */
     struct loss_account losses; /* it sets this if what it finds next is a loss of records */
     enum former_part former;    /* it sets this if that former rule would have reported what it finds next */
     /* the judge's own */
