@@ -32,7 +32,7 @@
 #include "services/sql/wire/backend.h"
 #include "services/web_process.h"
 
-enum { SENTENCE_MAX = 8 << 10 };
+enum { SENTENCE_MAX = 8 << 10, TRIM_SECONDS = 5 * 60 };
 
 /* Standard input ends when the server does, even if it is killed. Until then it tells the server that this
  * process lives. */
@@ -91,11 +91,16 @@ static void announce_addresses(const struct web_process *web) {
     send(STDIN_FILENO, &first, sizeof first, MSG_NOSIGNAL);
 }
 
+/* Meanwhile it gives back what a burst of requests, or a survey of many groups, has freed. */
+static void wait_for_signal(const sigset_t *signals) {
+    const struct timespec interval = {.tv_sec = TRIM_SECONDS};
+    while (sigtimedwait(signals, NULL, &interval) < 0) process_give_memory_back();
+}
+
 static int serve(const struct web_process_options *o) {
     struct strbuf error;
     struct web_process *web;
     sigset_t signals;
-    int number;
     sigemptyset(&signals);
     sigaddset(&signals, SIGINT);
     sigaddset(&signals, SIGTERM);
@@ -111,7 +116,7 @@ static int serve(const struct web_process_options *o) {
     early_oom_start(o->own.supervised);
     print_addresses(web, o->own.supervised);
     if (o->own.supervised) announce_addresses(web);
-    sigwait(&signals, &number);
+    wait_for_signal(&signals);
     web_process_close(web);
     return CLI_DONE;
 }

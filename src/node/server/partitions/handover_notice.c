@@ -61,13 +61,15 @@ static void review_all(const struct node *n, const struct image_delta *delta) {
     free(all);
 }
 
-static void review_changed(const struct node *n, const struct image_delta *delta, struct topic_change *change) {
+static void review_changed(const struct node *n, const struct image_delta *delta,
+                           struct topic_change *change) {
     const struct topic *t = change->after;
     struct ranking ranking = ranking_of_topic(delta->after, t);
     if (!ranking.demotions && ranking.racks.len <= 0) return; /* all rank alike; an earlier notice runs out */
 
     vec_each (p, &change->partitions) {
-        struct replica *replica = replicas_get(n->partitions->replicas, t->name, (size_t)t->name_len, p->index);
+        struct replica *replica =
+            replicas_get(n->partitions->replicas, t->name, (size_t)t->name_len, p->index);
         if (!replica) continue;
 
         review_replica(n, delta, t, replica);
