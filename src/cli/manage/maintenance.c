@@ -45,7 +45,7 @@ static int start_maintenance(const struct cli *c, struct admin *a, int32_t broke
     if (result.kept > 0)
         printf("it still leads %s, for which no other replica is ready\n",
                format_count(count, result.kept, "partition"));
-    if (!result.danger) puts("it can be stopped now: writes and the quorum go on without it");
+    if (!result.danger) puts("it can be stopped now: writes and the quorum do not need it");
     printf("when you are done: ottla cluster maintenance stop %d\n", broker);
     return 0;
 }
