@@ -36,6 +36,13 @@ struct partition_id {
     int32_t index;
 };
 
+/* The offsets that the last search for aborts has passed. Each chunk that a read_committed consumer reads
+ * searches to the end of the log, which may have tens of thousands of segments. */
+struct without_aborts {
+    int64_t from, to;
+    uint64_t lineage; /* hash_lineage of the log that was searched */
+};
+
 struct tiered_partition {
     struct partition_id id;
     char *topic;
@@ -45,6 +52,7 @@ struct tiered_partition {
     int64_t longest;      /* no segment has had more offsets; it bounds the search among those that overlap */
     int64_t deleted_to;
     int64_t listed; /* segments so far */
+    struct without_aborts passed;
     bool held;
 };
 
@@ -197,6 +205,25 @@ static void note_miss(struct remote_segments *all, const struct lineage *log) {
 
 enum criterion { IN_EPOCH, ANY, LATE_ENOUGH, WITH_ABORTS };
 
+static uint64_t hash_lineage(const struct lineage *log) {
+    uint64_t hash = 0;
+    for (int i = 0; i < log->n; i++) {
+        const int64_t fields[] = {log->at[i].offset, log->at[i].epoch, (int64_t)log->at[i].tag};
+        hash = hash_bytes(fields, sizeof fields, hash);
+    }
+    return hash;
+}
+
+/* Begins a search for aborts at the offset, or continues the last one. The caller extends the result. */
+static struct without_aborts *resume_search(struct tiered_partition *p, const struct lineage *log,
+                                            int64_t offset) {
+    struct without_aborts *passed = &p->passed;
+    uint64_t lineage = hash_lineage(log);
+    if (passed->lineage != lineage || offset < passed->from || offset > passed->to || passed->to > log->end)
+        *passed = (struct without_aborts){offset, offset, lineage};
+    return passed;
+}
+
 static int walk(struct remote_segments *all, const struct lineage *log, int64_t offset,
                 enum criterion criterion, int64_t timestamp, struct remote_found *found) {
     const struct tiered_partition *p;
@@ -204,11 +231,17 @@ static int walk(struct remote_segments *all, const struct lineage *log, int64_t 
     int64_t until;
     int err = enter(all, &log->topic_id, log->partition, &p);
 
+    struct without_aborts *passed = NULL;
+    if (!err && criterion == WITH_ABORTS)
+        passed = resume_search(get(all, &log->topic_id, log->partition), log, offset);
+    if (passed) offset = passed->to;
+
     for (; !err && (e = find(p, log, offset, &until)); offset = until) {
         bool is_passed = criterion == LATE_ENOUGH ? e->max_timestamp < timestamp
                                                   : criterion == WITH_ABORTS && e->no_aborts;
         if (!is_passed) break;
     }
+    if (passed) passed->to = offset;
 
     if (e)
         copy_out(p, e, until, found);
@@ -519,6 +552,9 @@ static void add_entry(struct remote_segments *all, struct tiered_partition *p,
 
 static void change_state(struct tiered_partition *p, struct entry *e, const struct remote_segment *record) {
     if (record->state <= e->state) return;
+
+    /* A segment that begins or ends to count may change what a search finds. */
+    if (e->start < p->passed.to && e->last >= p->passed.from) p->passed = (struct without_aborts){0};
 
     if (record->state != REMOTE_DELETE_FINISHED) {
         if (e->state == REMOTE_COPY_FINISHED && e->last >= p->deleted_to) p->deleted_to = e->last + 1;

@@ -176,6 +176,40 @@ static void a_search_ends_at_a_gap(void **state) {
     assert_int_equal(first, 30);
 }
 
+/* Where the search for aborts ends. */
+static int64_t search_aborts(const struct lineage *log, int64_t from, int err) {
+    struct remote_found found;
+    assert_int_equal(remote_segments_find_aborts(all, log, from, &found), err);
+    return err ? found.valid_to : found.start_offset;
+}
+
+static void a_repeated_search_for_aborts_sees_changes(void **state) {
+    struct lineage log = log_of(0, EPOCHS({0, 0})), other = log_of(0, EPOCHS({0, 0}, {10, 1}));
+    for (uint8_t i = 0; i < 3; i++) copy(1 + 2 * i, 10 * i + 9, EPOCHS({10 * i, 0}));
+    assert_int_equal(search_aborts(&log, 0, OE_NOTFOUND), 30);
+    assert_int_equal(search_aborts(&other, 0, OE_NOTFOUND), 10);
+    assert_int_equal(search_aborts(&log, 0, OE_NOTFOUND), 30);
+
+    copy(8, 39, EPOCHS({30, 0}));
+    assert_int_equal(search_aborts(&log, 5, 0), 30);
+    assert_int_equal(set_state(3, REMOTE_DELETE_STARTED), 0);
+    assert_int_equal(search_aborts(&log, 5, OE_NOTFOUND), 10);
+}
+
+static void a_window_of_segments_moves_on(void **state) {
+    enum { KEPT = 7, SEGMENTS = 90 };
+    struct lineage log = log_of(0, EPOCHS({0, 0}));
+    for (uint8_t id = 1; id <= SEGMENTS; id++) {
+        copy(id, 10 * id + 9, EPOCHS({10 * id, 0}));
+        if (id <= KEPT) continue;
+
+        assert_int_equal(set_state(id - KEPT, REMOTE_DELETE_STARTED), 0);
+        assert_int_equal(set_state(id - KEPT, REMOTE_DELETE_FINISHED), 0);
+        assert_int_equal(remote_segments_reach(all, &log, 10 * (id - KEPT)), 10 * (id - KEPT));
+        assert_int_equal(remote_segments_reach(all, &log, 10 * (id - KEPT + 1)), 10 * (id + 1));
+    }
+}
+
 #define STORY(test) cmocka_unit_test_setup_teardown(test, begin, end)
 
 static void deletions_are_remembered(void **state) {
@@ -209,6 +243,8 @@ int main(void) {
                                        STORY(another_history_is_not_read),
                                        STORY(tags_tell_two_histories_apart),
                                        STORY(an_unfinished_copy_stays_until_others_have_its_offsets),
-                                       STORY(a_search_ends_at_a_gap)};
+                                       STORY(a_search_ends_at_a_gap),
+                                       STORY(a_repeated_search_for_aborts_sees_changes),
+                                       STORY(a_window_of_segments_moves_on)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
