@@ -2,10 +2,11 @@
 
 import os
 import resource
+import time
 
 from lib import wire
-from lib.broker import Broker
-from lib.case import case, check, equal, main, wait_for
+from lib.broker import Broker, ottla_binary
+from lib.case import case, check, equal, main, run, wait_for
 from lib.records import batch
 
 NOW = 1_700_000_000_000
@@ -37,6 +38,33 @@ def a_fetch_waits_for_no_segment():
                 "Fetch", 11, replicaId=-1, maxWaitMs=600000, minBytes=1 << 19, maxBytes=1 << 20, sessionEpoch=-1, topics=wanted
             )
             check(answer["responses"][0]["partitions"][0]["records"], f"the record at {offset}")
+
+
+def segment_lengths(broker, topic):
+    """In records, of all but the active one."""
+    bases = sorted(int(name[:20]) for name in os.listdir(f"{broker.data}/{topic}-0") if name.endswith(".log"))
+    return [after - base for base, after in zip(bases, bases[1:])]
+
+
+@case(needs=())
+def each_segment_has_its_own_jitter_below_its_age_limit():
+    """The records are 100 ms apart, so a segment of 2 s has 1 to 21 of them."""
+    week = 7 * 86400000
+    with Broker("ottla").start() as broker, wire.Connection(broker.bootstrap) as c:
+        limits = {"lowered": "segment.ms", "compacted": "max.compaction.lag.ms"}
+        create(c, "steady", segment_ms=2000, segment_jitter_ms=2000, retention_ms=-1)
+        create(c, "lowered", segment_jitter_ms=week, retention_ms=-1)
+        create(c, "compacted", segment_jitter_ms=week, cleanup_policy="compact", min_compaction_lag_ms=2000)
+
+        for topic in ("steady", *limits):
+            start = int(time.time() * 1000)
+            for i in range(250):
+                produce(c, topic, (b"%d" % i, b"x", ()), start + 100 * i)
+                if i == 0 and topic in limits:
+                    run([ottla_binary(), "config", "set", "topic", topic, f"{limits[topic]}=2000", "-b", broker.bootstrap])
+
+            lengths = segment_lengths(broker, topic)
+            check(len(set(lengths[1:])) > 3, f"the segments of {topic} have {lengths} records")
 
 
 def read(c, partition, offset=0):

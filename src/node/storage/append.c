@@ -97,6 +97,7 @@ int log_add_active_segment(struct log *l, int64_t base, int64_t now_ms) {
     if (err) return err;
 
     l->open->active_since = now_ms;
+    l->open->jitter_draw = 0;
     l->open->dir_unsynced = true;
     return 0;
 }
@@ -134,6 +135,16 @@ static int64_t segment_age_limit(const struct log *l) {
     return compact ? c->max_compaction_lag_ms : c->segment_ms;
 }
 
+/* How much sooner the active segment rolls (LogConfig.randomSegmentJitter). Each segment has its own draw,
+ * which applies to the current settings. So it stays below an age limit that was lowered meanwhile. */
+static int64_t segment_jitter(struct log *l, int64_t age_limit_ms) {
+    int64_t most = l->config->segment_jitter_ms < age_limit_ms ? l->config->segment_jitter_ms : age_limit_ms;
+    if (most <= 0) return 0;
+
+    if (!l->open->jitter_draw) l->open->jitter_draw = logdir_random(l->dir);
+    return (int64_t)(l->open->jitter_draw % (uint64_t)most);
+}
+
 /* Does a batch of this size, with this newest timestamp and last offset, need a new segment? */
 static bool roll_due(struct log *l, uint32_t bytes, int64_t max_timestamp, int64_t last_offset,
                      int64_t now_ms) {
@@ -154,7 +165,8 @@ static bool roll_due(struct log *l, uint32_t bytes, int64_t max_timestamp, int64
     int ignored;
     int64_t first_timestamp = segment_first_timestamp(l, s, &ignored);
     int64_t age_ms = first_timestamp >= 0 ? max_timestamp - first_timestamp : now_ms - l->open->active_since;
-    return age_ms > segment_age_limit(l) - l->open->jitter_ms;
+    int64_t limit_ms = segment_age_limit(l);
+    return age_ms > limit_ms - segment_jitter(l, limit_ms);
 }
 
 /* ---- the queue ---- */

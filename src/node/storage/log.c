@@ -268,10 +268,6 @@ int log_open(struct log *l, int64_t now_ms) {
     bool synced = l->recovery_point == l->end && !l->unsynced && l->trust == TRUST_ALL;
     o->epochs.unsynced = l->on_disk && !synced;
     o->dir_unsynced |= o->epochs.unsynced;
-    int64_t most = l->config->segment_jitter_ms < l->config->segment_ms ? l->config->segment_jitter_ms
-                                                                        : l->config->segment_ms;
-    o->jitter_ms =
-        l->config->segment_jitter_ms && most > 0 ? (int64_t)(logdir_random(l->dir) % (uint64_t)most) : 0;
     l->trust = TRUST_ALL;
     l->unverified = l->must_be_read = l->noted = false;
     l->known_offsets = START_AND_END_KNOWN;

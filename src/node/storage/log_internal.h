@@ -98,13 +98,13 @@ struct log_open {
     VEC(struct txn_end) aborts;          /* for the transaction index, with the next write */
     struct file *txn_index;              /* while there may be some */
     int64_t unpersisted, since_snapshot; /* bytes */
-    int64_t jitter_ms;
-    int64_t active_since;    /* ms; the active segment is empty since then */
-    int64_t unflushed_since; /* ms; INT64_MAX: nothing */
-    int64_t sync_at;         /* ms; a flush is to move the recovery point then; INT64_MAX: none */
-    int64_t dirty_bytes;     /* writeback.c: appended since it last began, */
-    int64_t writeback_at;    /* and when it is due, ms; INT64_MAX: it is not */
-    int64_t bound_offset;    /* the last bound looked up, and where it was */
+    uint64_t jitter_draw;                /* random, for the active segment; 0: not drawn yet */
+    int64_t active_since;                /* ms; the active segment is empty since then */
+    int64_t unflushed_since;             /* ms; INT64_MAX: nothing */
+    int64_t sync_at;                     /* ms; a flush is to move the recovery point then; INT64_MAX: none */
+    int64_t dirty_bytes;                 /* writeback.c: appended since it last began, */
+    int64_t writeback_at;                /* and when it is due, ms; INT64_MAX: it is not */
+    int64_t bound_offset;                /* the last bound looked up, and where it was */
     int64_t bound_base;
     uint32_t bound_position;
     struct batch_place
