@@ -178,11 +178,33 @@ def oauth_and_client_certificates():
             node.create("form", {**config, "oauth2.client.auth.mode": "url", "oauth2.client.scope": ""})
             wait_committed(node, "form", 3)
             equal([(r.headers["Authorization"], r.body) for r in issuer.requests[1:]],
-                  [(basic(b"id:s&"), b"grant_type=client_credentials&scope=any"),
+                  [(basic(b"id:s%26"), b"grant_type=client_credentials&scope=any"),
                    (None, b"grant_type=client_credentials&client_id=id&client_secret=s%26")], "requests for tokens")  # fmt: skip
 
             stolen = {**config, "https.ssl.keystore.location": Authority(outside).sign("/CN=node")}
             check("allowed.paths" in str(node.problems(stolen)), "a key outside the allowed paths")
+
+
+@case(seconds=240, needs=())
+def a_token_server_decodes_the_login_or_does_not():
+    encoded, plain = basic(b"urn%3Aapp:a%2Bb%2F%25%20c"), basic(b"urn:app:a+b/% c")
+
+    def issue(request):
+        is_right = request.headers["Authorization"] == {"/decodes": encoded, "/plain": plain}.get(request.target)
+        return response(200, b'{"access_token": "t", "expires_in": 0}') if is_right else response(401)
+
+    with ConnectNode() as node, HttpMock(issue) as issuer, HttpMock(lambda _: response(200)) as mock:
+        node.produce("t", "ab")
+
+        def logins(name, await_end):
+            node.create(name, sink(mock.url, {"auth.type": "OAUTH2", "oauth2.token.url": f"{issuer.url}/{name}", "oauth2.client.id": "urn:app",
+                                              "oauth2.client.secret": "a+b/% c"}))  # fmt: skip
+            await_end(name)
+            return [r.headers["Authorization"] for r in issuer.requests if r.target == f"/{name}"]
+
+        equal(logins("decodes", lambda name: wait_committed(node, name, 2)), [encoded, encoded], "the logins for two tokens")
+        equal(logins("plain", lambda name: wait_committed(node, name, 2)), [encoded, plain, plain], "those at a server that does not decode")
+        equal(logins("neither", node.wait_failed), [encoded, plain], "those with a wrong secret")
 
 
 @case(seconds=240, needs=())

@@ -212,7 +212,8 @@ def tokens_for_users_with_passwords():
             stale = f"{token[:-4]}gone"
             equal((status("/iceberg/v1/config", stale), error(renew(stale, f"Bearer {stale}"))), (401, (401, "invalid_client")), "a stale token")
             by_header = ask_token(web, {"Authorization": basic}, grant_type="client_credentials")
-            for got in (renew(token, f"Bearer {token}"), renew(stale, basic), by_header):
+            encoded = ask_token(web, {"Authorization": "Basic " + base64.b64encode(b"%62ob:%62").decode()}, grant_type="client_credentials")
+            for got in (renew(token, f"Bearer {token}"), renew(stale, basic), by_header, encoded):
                 equal(status(f"/iceberg/v1/{TABLES}/orders", got[1]["access_token"]), 200, "with a new token")
 
             equal([error(log_in(password="wrong")), error(log_in(name="")), error(renew("a.user.jwt", f"Bearer {token}")),

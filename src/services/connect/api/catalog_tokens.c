@@ -6,6 +6,8 @@
  *                        has that token, or the password once that is refused. */
 #include <stdio.h>
 
+#include "base/base64.h"
+#include "base/secret.h"
 #include "services/connect/api/catalog.h"
 #include "services/host/settings.h"
 #include "services/http/iceberg.h"
@@ -15,7 +17,7 @@
 
 /* A token lasts as long as a session, but not across a restart, and some clients renew it only by the clock.
  * So they are told to come back sooner. */
-enum { RENEW_SECONDS = 300, WHY_MAX = 2000 };
+enum { RENEW_SECONDS = 300, WHY_MAX = 2000, LOGIN_MAX = 16 << 10 };
 
 /* In OAuth's form, which differs from that of the catalog's other errors. */
 static void refuse_grant(struct web_request *q, int status, const char *code, const char *description) {
@@ -30,16 +32,43 @@ static bool logs_in_by_header(const struct web_request *q, const struct target *
     return q->authorization && target_value(form, "client_secret").len < 0;
 }
 
-/* Sets q->user. Errors: those of web_users_by_password. */
-static int identify_client(struct web_request *q, const struct target *form, struct strbuf *why) {
-    struct kstr name = target_value(form, "client_id"), password = target_value(form, "client_secret");
-    if (logs_in_by_header(q, form)) return web_log_in_by_header(q, WEB_PROOF_RECENT, why);
+/* RFC 6749, 2.3.1 has a client form-encode both parts of a Basic login. Makes them the fields of *form.
+ * false: the header has no such login, or decoding would not change it. */
+static bool decode_basic_login(struct web_request *q, struct target *form) {
+    static const char scheme[] = "Basic ";
+    if (strncasecmp(q->authorization, scheme, strlen(scheme)) != 0) return false;
 
+    struct strbuf pair;
+    strbuf_init(&pair, LOGIN_MAX);
+    const char *base64 = q->authorization + strlen(scheme), *query = NULL;
+    const char *colon = base64_decode(base64, strlen(base64), &pair) ? NULL : strchr(strbuf_str(&pair), ':');
+    if (colon && strpbrk(pair.s, "%+") && !strchr(pair.s, '&'))
+        query = arena_printf(&q->admin.arena, "/?client_id=%.*s&client_secret=%s", (int)(colon - pair.s),
+                             pair.s, colon + 1);
+    wipe_strbuf(&pair);
+    return query && !target_parse(form, query, &q->admin.arena);
+}
+
+static int log_in_by_form(struct web_request *q, const struct target *form, struct strbuf *why) {
+    struct kstr name = target_value(form, "client_id"), password = target_value(form, "client_secret");
     if (name.len > 0 && password.len > 0)
         return web_users_by_password(q->users, name, password,
                                      &(struct web_caller){q->client, WEB_PROOF_RECENT}, &q->user, why);
     strbuf_adds(why, "give the credential as USER:PASSWORD");
     return OE_INVALID;
+}
+
+/* Sets q->user. Errors: those of web_users_by_password. */
+static int identify_client(struct web_request *q, const struct target *form, struct strbuf *why) {
+    if (!logs_in_by_header(q, form)) return log_in_by_form(q, form, why);
+
+    /* Iceberg's Java library does not encode its login, so that spelling comes first. */
+    struct target decoded;
+    int err = web_log_in_by_header(q, WEB_PROOF_RECENT, why);
+    if (err != OE_INVALID || !decode_basic_login(q, &decoded)) return err;
+
+    strbuf_reset(why);
+    return log_in_by_form(q, &decoded, why);
 }
 
 /* false: an error answer is set. */

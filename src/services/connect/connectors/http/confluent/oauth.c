@@ -15,6 +15,20 @@ static void add_parameter(struct strbuf *form, const char *name, const char *val
     url_add_encoded(form, value, strlen(value), "");
 }
 
+/* RFC 6749, 2.3.1: unlike in plain HTTP, both parts are encoded first. Returns whether that changes them. */
+static bool set_encoded_login(struct sink_headers *headers, const char *id, const char *secret) {
+    struct strbuf encoded_id = {.limit = SIZE_MAX}, encoded_secret = {.limit = SIZE_MAX};
+    url_add_encoded(&encoded_id, id, strlen(id), "");
+    url_add_encoded(&encoded_secret, secret, strlen(secret), "");
+    if (!strbuf_ok(&encoded_id) || !strbuf_ok(&encoded_secret)) abort();
+
+    sink_headers_set_basic(headers, strbuf_str(&encoded_id), strbuf_str(&encoded_secret));
+    bool differs = encoded_id.len != strlen(id) || encoded_secret.len != strlen(secret);
+    strbuf_free(&encoded_id);
+    wipe_strbuf(&encoded_secret);
+    return differs;
+}
+
 /* The caller frees *response. */
 static int send_request(struct http_oauth *oauth, struct confluent_http_settings *settings,
                         struct http_response *response, struct connect_error *error) {
@@ -29,8 +43,10 @@ static int send_request(struct http_oauth *oauth, struct confluent_http_settings
     if (connect_config_choice(config, "oauth2.client.auth.mode") == LOGIN_IN_FORM) {
         add_parameter(&form, "client_id", id);
         add_parameter(&form, "client_secret", secret);
-    } else {
+    } else if (oauth->sends_plain_login) {
         sink_headers_set_basic(&settings->token_headers, id, secret);
+    } else {
+        oauth->has_two_logins = set_encoded_login(&settings->token_headers, id, secret);
     }
     sink_headers_default_type(&settings->token_headers, "application/x-www-form-urlencoded");
     if (!strbuf_ok(&form)) abort();
@@ -77,11 +93,24 @@ static int take_token(struct http_oauth *oauth, const struct http_response *resp
     return err;
 }
 
+/* Some servers do not decode the login. So after a refusal the other spelling is tried, and then kept. */
+static int ask_for_token(struct http_oauth *oauth, struct confluent_http_settings *settings,
+                         struct http_response *response, struct connect_error *error) {
+    int err = send_request(oauth, settings, response, error);
+    bool is_refused = !err && (response->status == 400 || response->status == 401 || response->status == 403);
+    if (!is_refused || !oauth->has_two_logins) return err;
+
+    http_response_free(response);
+    *response = (struct http_response){0};
+    oauth->sends_plain_login = !oauth->sends_plain_login;
+    return send_request(oauth, settings, response, error);
+}
+
 int http_oauth_renew(struct http_oauth *oauth, struct confluent_http_settings *settings,
                      struct connect_error *error) {
     for (;;) {
         struct http_response response = {0};
-        int err = send_request(oauth, settings, &response, error);
+        int err = ask_for_token(oauth, settings, &response, error);
         if (!err) err = take_token(oauth, &response, &settings->headers, error);
         int least_ms = response.retry_after_ms;
         http_response_free(&response);

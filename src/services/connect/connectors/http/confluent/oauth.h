@@ -10,6 +10,8 @@ struct http_oauth {
     const struct connect_config *config;
     struct outbound outbound; /* to oauth2.token.url */
     int64_t renew_at_ms;      /* monotonic; 0: there is no usable token */
+    bool has_two_logins;      /* the client's id or secret changes when it is form-encoded, */
+    bool sends_plain_login;   /* and the server has refused that form */
 };
 
 /* Puts a new token into settings->headers. It waits while the server is unreachable. 0, OE_INVALID or
