@@ -4,6 +4,7 @@ module waits for, and then does the main job from outside."""
 import contextlib
 import filecmp
 import glob
+import itertools
 import json
 import os
 import re
@@ -56,6 +57,7 @@ class Container:
             os.mkdir(os.path.join(self.root, name))
         self.write("/etc/hosts", f"127.0.0.1 localhost {HOST}\n")
         self.process: subprocess.Popen[bytes] | None = None
+        self.volumes: list[str] = []  # folders of the root that are mounted on themselves
 
     def write(self, path: str, text: str, mode: int = 0o644) -> None:
         """Like `docker cp`: as root, and under another name first, as it is looked for."""
@@ -72,6 +74,7 @@ class Container:
 
     def command(self, words: list[str], variables: dict[str, str], *options: str) -> list[str]:
         values = dict(v.split("=", 1) for v in self.config["Env"]) | variables
+        options = (*(word for volume in self.volumes for word in ("--bind", self.root + volume, volume)), *options)
         return ["setpriv", f"--reuid={USER}", f"--regid={USER}", "--clear-groups", "bwrap", "--bind", self.root, "/", "--proc", "/proc",
                 "--dev", "/dev", "--unshare-pid", "--unshare-uts", "--unshare-user", "--hostname", HOST, "--chdir", self.config["WorkingDir"],
                 "--clearenv", *(w for k, v in values.items() for w in ("--setenv", k, v)), "--die-with-parent", *options, "--", *words]  # fmt: skip
@@ -341,6 +344,114 @@ def a_value_of_several_lines() -> None:
             one.says(RUNNING)
             with sasl.Connection("127.0.0.1:9094", "PLAIN", "alice", "a") as connection:
                 equal(len(connection.call("Metadata", 1, topics=[])["brokers"]), 1, "brokers that alice sees")
+
+
+def leave_data(one: Container, folder: str) -> None:
+    """A stopped node with the id 1, whose cluster has the topic `kept`."""
+    for path in itertools.accumulate(folder.split("/")[1:], os.path.join, initial=one.root):
+        if not os.path.exists(path):
+            os.mkdir(path)
+            os.chown(path, USER, USER)
+    one.start(None, KAFKA_LOG_DIRS=folder, CLUSTER_ID=CLUSTER)
+    one.says(RUNNING)
+    one.inside("ottla", "topic", "create", "kept", "-b", "localhost:9092")
+    one.end()
+
+
+def topics(one: Container) -> list[str]:
+    one.says(RUNNING)
+    return one.inside("kafka-topics.sh", "--bootstrap-server", "localhost:9092", "--list").split()
+
+
+@case(needs=())
+def the_data_of_confluents_image() -> None:
+    volume = "/var/lib/kafka/data"
+    with container() as one:
+        leave_data(one, volume)
+        one.start(None, KAFKA_ADVERTISED_LISTENERS="PLAINTEXT://localhost:9092", CLUSTER_ID=CLUSTER)
+        equal(topics(one), ["kept"], "the topics")
+        one.end()
+
+        # An earlier version has formatted a cluster beside it, which may be in use by now.
+        leave_data(one, f"{volume}/kafka-logs")
+        one.start()
+        one.says(f"warning: the node uses {volume}/kafka-logs, but {volume} has data, too")
+
+
+@case(needs=())
+def the_data_of_other_images_is_not_overlooked() -> None:
+    """wurstmeister's, Debezium's, Strimzi's, and confluent-local's."""
+    for folder in ("/kafka/kafka-logs-c0ffee", "/kafka/data/1", "/var/lib/kafka/data/kafka-log0", "/tmp/kraft-combined-logs"):
+        with container() as one:
+            leave_data(one, folder)
+            one.start(None, KAFKA_NUM_PARTITIONS="1")
+            one.says(f"error: .* set KAFKA_LOG_DIRS={folder}\\.")
+            assert one.process
+            equal((one.process.wait(20), os.path.exists(f"{one.root}/var/lib/kafka/data/kafka-logs")), (1, False), "status, and a new cluster")
+
+
+BITNAMI = {"KAFKA_CFG_NODE_ID": "1", "KAFKA_CFG_PROCESS_ROLES": "controller,broker", "KAFKA_CFG_CONTROLLER_QUORUM_VOTERS": "1@localhost:9093",
+           "KAFKA_CFG_LISTENERS": "PLAINTEXT://:9092,CONTROLLER://:9093,EXTERNAL://:9094", "KAFKA_CFG_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
+           "KAFKA_CFG_ADVERTISED_LISTENERS": "PLAINTEXT://:9092,EXTERNAL://localhost:9094", "KAFKA_CFG_INTER_BROKER_LISTENER_NAME": "PLAINTEXT",
+           "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,EXTERNAL:PLAINTEXT",
+           "KAFKA_CFG_GROUP_INITIAL_REBALANCE_DELAY_MS": "0", "KAFKA_ENABLE_KRAFT": "yes", "ALLOW_PLAINTEXT_LISTENER": "yes"}  # fmt: skip
+
+
+@case(needs=())
+def a_compose_file_for_bitnamis_image() -> None:
+    with container() as one:
+        one.volumes = ["/bitnami"]
+        leave_data(one, "/bitnami/kafka/data")
+        one.start(None, **BITNAMI)
+        equal(topics(one), ["kept"], "the topics")
+        job(9094)
+        one.inside("/opt/bitnami/kafka/bin/kafka-topics.sh", "--bootstrap-server", "localhost:9092", "--list")
+
+
+@case(needs=())
+def bitnamis_logins() -> None:
+    protocols = "CONTROLLER:SASL_PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT,EXTERNAL:SASL_PLAINTEXT"
+    with container() as one:
+        one.volumes = ["/bitnami/kafka"]
+        one.write("/etc/kafka/secrets/passwords", "a,b\n")
+        one.start(None, **BITNAMI | {"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP": protocols}, KAFKA_KRAFT_CLUSTER_ID=CLUSTER,
+                  KAFKA_CLIENT_USERS="alice,bob", KAFKA_CLIENT_PASSWORDS_FILE="/etc/kafka/secrets/passwords",
+                  KAFKA_CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL="PLAIN", KAFKA_CONTROLLER_USER="controller", KAFKA_CONTROLLER_PASSWORD="c",
+                  KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL="PLAIN", KAFKA_INTER_BROKER_USER="broker",
+                  KAFKA_INTER_BROKER_PASSWORD="d")  # fmt: skip
+        one.says(RUNNING)
+        for mechanism, user, password in (("PLAIN", "alice", "a"), ("SCRAM-SHA-256", "bob", "b"), ("SCRAM-SHA-512", "alice", "a")):
+            with sasl.Connection("127.0.0.1:9094", mechanism, user, password) as connection:
+                equal(connection.call("Metadata", 4, topics=[])["clusterId"], CLUSTER, f"the cluster that {user} sees")
+        check(os.path.exists(f"{one.root}/bitnami/kafka/data/meta.properties"), "the data is not in the volume")
+
+
+@case(needs=())
+def bitnamis_certificates_and_file() -> None:
+    certificates = "/opt/bitnami/kafka/config/certs"
+    tls = BITNAMI | {"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,EXTERNAL:SSL"}
+    with container() as one:
+
+        def settings(**variables: str) -> dict[str, str]:
+            return dict(line.split("=", 1) for line in run(one.command(["/etc/kafka/docker/settings"], variables)).splitlines() if line)
+
+        got = settings(**tls, KAFKA_CERTIFICATE_PASSWORD="secret", KAFKA_TLS_EXTERNAL_CLIENT_AUTH="requested")
+        wanted = {"ssl.keystore.location": f"{certificates}/kafka.keystore.jks", "ssl.truststore.location": f"{certificates}/kafka.truststore.jks",
+                  "ssl.key.password": "secret", "ssl.keystore.password": "secret", "ssl.truststore.password": "secret",
+                  "ssl.client.auth": "required", "listener.name.external.ssl.client.auth": "requested"}  # fmt: skip
+        equal({name: value for name, value in got.items() if re.search("ssl|tls|certificate", name)}, wanted, "the settings for TLS")
+
+        os.makedirs(folder := one.root + certificates)
+        run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=localhost",
+             "-keyout", f"{folder}/kafka.keystore.key", "-out", f"{folder}/kafka.keystore.pem"])  # fmt: skip
+        os.link(f"{folder}/kafka.keystore.pem", f"{folder}/kafka.truststore.pem")
+        os.chmod(f"{folder}/kafka.keystore.key", 0o644)
+        one.start(None, **tls, KAFKA_TLS_TYPE="PEM", KAFKA_TLS_CLIENT_AUTH="none")
+        one.says(RUNNING)
+        check(ssl.get_server_certificate(("127.0.0.1", 9094), ca_certs=f"{folder}/kafka.truststore.pem"), "no certificate")
+
+        one.write("/opt/bitnami/kafka/config/server.properties", "authorizer.class.name=any\n")
+        equal(settings().get("authorizer.class.name"), "any", "a setting of the mounted file")
 
 
 @case(needs=())

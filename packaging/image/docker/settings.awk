@@ -1,11 +1,17 @@
 # Turns the variables KAFKA_* into properties, as the image apache/kafka does, and fills in what a single node needs.
 # `all` has the properties to print, `in_file` those of the mounted or the default file, which is printed already.
+# bitnami.awk adds the variables of Bitnami's image.
 
 function value(name) { return name in all ? all[name] : "" }
 function effective(name) { return name in all ? all[name] : name in in_file ? in_file[name] : "" }
 function standard(name, text) { if (effective(name) == "") all[name] = text }
 function take(name,  text) { text = value(name); delete all[name]; return text }
 function append(name, item) { all[name] = effective(name) == "" ? item : effective(name) "," item }
+
+function refuse(reason) {
+    if (!(reason in refusals)) print "error: " reason > "/dev/stderr"
+    refusals[reason] = failed = 1
+}
 
 # Standard input has NAME=VALUE, each followed by the byte 1. The first of a name counts.
 function read_dropped_variables(variables,  entry, name) {
@@ -36,6 +42,7 @@ function read_variables(  variables, words, ignored, variable, name, i) {
         all[name] = variables[variable]
         sub(/[\r\n]+$/, "", all[name]) # a block of YAML ends with one
     }
+    is_bitnami = take_bitnami_variables()
 
     # Compose files that share their variables among nodes blank these out.
     if (value("listeners") == "") delete all["listeners"]
@@ -74,25 +81,56 @@ function use_default_file(  path, line) {
 # ---- where the data goes ----
 
 function is_directory(path) { return system("test -d " path) == 0 }
+function is_file(path) { return system("test -f " path) == 0 }
 
 # Is something mounted at /tmp that may outlive the container? A tmpfs of its own does not.
 function tmp_is_volume() { return system("grep -v ' / /tmp .* - tmpfs ' /proc/self/mountinfo | cut -d ' ' -f 5 | grep -qx /tmp") == 0 }
+
+function bitnami_is_volume() { return system("cut -d ' ' -f 5 /proc/self/mountinfo | grep -qxE '/bitnami(/kafka(/data)?)?'") == 0 }
 
 function warn_of_log_dir(folder, reason) {
     print "warning: the data is in " folder ", not in " VOLUME ", because " reason ". Set KAFKA_LOG_DIRS to choose." > "/dev/stderr"
 }
 
-# The image's volume. But in_tmp, where apache/kafka has the data, stays in use if someone has data or a volume there.
-function default_log_dir(in_tmp) {
+# The image's volume. But in_tmp, where apache/kafka has the data, stays in use if someone has data or a volume there. So do the places of
+# Confluent's and Bitnami's images.
+function choose_log_dir(in_tmp) {
     if (is_directory(in_tmp)) {
         if (is_directory(VOLUME "/kafka-logs")) warn_of_log_dir(in_tmp, "that folder exists, too")
         return in_tmp
     }
     if (is_directory(VOLUME "/kafka-logs")) return VOLUME "/kafka-logs"
+    if (is_file(VOLUME "/meta.properties")) return VOLUME
+    if (bitnami_is_volume()) return "/bitnami/kafka/data"
 
     if (!tmp_is_volume()) return VOLUME "/kafka-logs"
     warn_of_log_dir(in_tmp, "/tmp is a volume")
     return in_tmp
+}
+
+# Returns a log directory other than that one, in a place where images of Kafka have theirs; "" if there is none.
+function find_other_data(chosen,  command, path, found) {
+    command = "for folder in /var/lib/kafka /var/lib/kafka/* " VOLUME "/* /bitnami/kafka/data /kafka/* /kafka/data/* /data /data/* " \
+              "/data/kafka/* /opt/kafka/data /opt/kafka/kafka-logs /tmp/kafka-logs /tmp/kraft-combined-logs; " \
+              "do [ ! -f \"$folder/meta.properties\" ] || echo \"$folder\"; done"
+    while ((command | getline path) > 0)
+        if (found == "" && path != chosen && path != effective("metadata.log.dir")) found = path
+    close(command)
+    return found
+}
+
+# An empty cluster beside the data would look like the loss of all topics.
+function default_log_dir(in_tmp,  chosen, other) {
+    chosen = choose_log_dir(in_tmp)
+    other = find_other_data(chosen)
+    if (other == "") return chosen
+
+    if (is_file(chosen "/meta.properties") || is_directory(in_tmp))
+        print "warning: the node uses " chosen ", but " other " has data, too. Set KAFKA_LOG_DIRS to choose." > "/dev/stderr"
+    else
+        refuse(other " has the data of a Kafka node, and " chosen " has none. To use that data, set KAFKA_LOG_DIRS=" other \
+               ". For a new cluster, set KAFKA_LOG_DIRS=" chosen ".")
+    return chosen
 }
 
 # A mounted copy of the default file must find the data where the default file has put it.
@@ -130,8 +168,7 @@ function set_password(store, is_needed,  file, name, line, status) {
     if (status >= 0) {
         all[name] = line
     } else if (is_needed) {
-        print file " cannot be read" > "/dev/stderr"
-        failed = 1
+        refuse(file " cannot be read")
     }
 }
 
@@ -236,7 +273,11 @@ function stand_alone(  port) {
     all["controller.quorum.voters"] = all["node.id"] "@localhost:" port
     if (value("listener.security.protocol.map") == "") map_protocols()
     if (value("listener.security.protocol.map") !~ /(^|[, ])CONTROLLER:/) append("listener.security.protocol.map", "CONTROLLER:PLAINTEXT")
+    replicate_state_once()
+}
 
+# As in the sample settings of Apache Kafka.
+function replicate_state_once() {
     standard("offsets.topic.replication.factor", 1)
     standard("transaction.state.log.replication.factor", 1)
     standard("transaction.state.log.min.isr", 1)
@@ -262,7 +303,7 @@ BEGIN {
     VOLUME = "/var/lib/kafka/data"
     read_variables()
     read_file(mounted)
-    needs_default_file = !has_file && !has_variables()
+    needs_default_file = !has_file && !has_variables() && !is_bitnami
     if (needs_default_file) use_default_file()
     set_log_dirs(needs_default_file)
     set_stores()
@@ -274,8 +315,10 @@ BEGIN {
         if (is_alone) serve_default_port()
     }
     if (is_alone) stand_alone()
+    if (is_bitnami && !has_file) add_bitnami_settings()
     if (!("ottla.http.listeners" in in_file)) standard("ottla.http.listeners", "HTTP://" health_host() ":" health_port)
 
-    for (name in all) print_property(name, all[name])
+    if (wanted == "format-options") print_format_options()
+    else for (name in all) print_property(name, all[name])
     exit failed
 }
