@@ -161,6 +161,19 @@ def two_voters_and_an_observer() -> None:
         scene.await_end("EvenVoters")
 
 
+@incident("VotersInOneRack")
+def two_voters_share_a_rack() -> None:
+    with Scene(nodes := Nodes(BOTH, BOTH, BOTH, "broker", broker_rack=("a", "b", "b", "c"))) as scene:
+        scene.all_name("VotersInOneRack", why=("node", "2"))
+        check("2 of the 3 voters are in rack b" in scene.ottla("cluster", "health"), "the rack is not named")
+
+        nodes[3].kill()
+        with open(nodes[3].properties, "a", encoding="utf-8") as settings:
+            settings.write("broker.rack=c\n")
+        nodes[3].start()
+        scene.await_end("VotersInOneRack")
+
+
 class Standalone(Nodes):
     """Three nodes with the settings of one cluster, each of which was formatted with --standalone."""
 

@@ -17,6 +17,7 @@ static const struct area {
     {"Controller", "the quorum", LABEL_NODE},
     {"SingleVoter", "the quorum", LABEL_NODE},
     {"EvenVoters", "the quorum", LABEL_NODE},
+    {"VotersInOneRack", "the quorum", LABEL_NODE},
     {"Acl", "ACLs", LABELS},
     {"Clock", "clocks", LABEL_NODE},
     {"Certificate", "certificates", LABEL_NODE},

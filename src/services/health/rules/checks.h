@@ -19,7 +19,8 @@ const char *advise_start(struct evaluation *e, const struct node_set *nodes);
 
 /* in checks_nodes.c: */
 rule_check check_unreachable, check_split, check_alone, check_no_controller, check_two_controllers;
-rule_check check_voters_lagging, check_abstaining, check_single_voter, check_even_voters;
+rule_check check_voters_lagging, check_abstaining, check_single_voter, check_even_voters,
+    check_voters_in_one_rack;
 rule_check check_node_down, check_slow_broker, check_maintenance;
 rule_check check_decommissioned, check_certificate, check_certificate_due;
 /* in checks_peers.c: */

@@ -228,6 +228,51 @@ void check_even_voters(struct evaluation *e) {
                     advise_more_voters(e, 1, "# add a voter, or remove one"));
 }
 
+static bool is_in_rack(const struct seen_node *node, const char *rack) {
+    return node->rack && !strcmp(node->rack, rack);
+}
+
+static int count_voters_in(const struct probe_result *probe, const char *rack) {
+    int voters = 0;
+    for (int i = 0; i < probe->nodes_n; i++)
+        voters += probe->nodes[i].is_voter && is_in_rack(&probe->nodes[i], rack);
+    return voters;
+}
+
+/* With fewer, one rack has half of the voters in any layout. */
+static bool has_three_racks(const struct probe_result *probe) {
+    const char *first = NULL, *second = NULL;
+    for (const struct seen_node *node = probe->nodes; node < probe->nodes + probe->nodes_n; node++) {
+        if (!node->rack || (first && is_in_rack(node, first)) || (second && is_in_rack(node, second)))
+            continue;
+        if (second) return true;
+        *(first ? &second : &first) = node->rack;
+    }
+    return false;
+}
+
+/* Only the rack of a voter that is also a broker is known. */
+void check_voters_in_one_rack(struct evaluation *e) {
+    const struct probe_result *probe = e->probe;
+    int voters = count_voters(probe);
+    e->is_blind = probe->quorum != QUORUM_ANSWERS;
+    if (e->is_blind || voters < 3 || !has_three_racks(probe)) return;
+
+    for (const struct seen_node *node = probe->nodes; node < probe->nodes + probe->nodes_n; node++) {
+        int together = node->is_voter && node->rack ? count_voters_in(probe, node->rack) : 0;
+        if (2 * together <= voters) continue;
+
+        evaluation_fire(e, &whole_cluster,
+                        make_text(e, "%d of the %d voters are in rack %s", together, voters, node->rack),
+                        make_text(e,
+                                  "if that rack fails, no leader is elected: move one of them, such as node "
+                                  "%d, to another rack",
+                                  node->id),
+                        "ottla cluster quorum");
+        return;
+    }
+}
+
 /* ---- single nodes ---- */
 
 /* It is remembered until the broker is back, because its new registration does not tell. */

@@ -5,7 +5,7 @@
 
 #include "services/health/rules/alert.h"
 
-enum { RULES = 102, SETTING_TEXT = 24 };
+enum { RULES = 103, SETTING_TEXT = 24 };
 
 enum rule_source { FROM_PROBE, FROM_SURVEY, FROM_CONNECTORS };
 

@@ -50,11 +50,14 @@ enum {
     LISTS_FENCED = 2, /* the version of DescribeCluster */
 };
 
+enum { RACK_TEXT = 256 }; /* bytes */
+
 struct broker {
     struct seen_node seen;
     struct client_address address;
     struct client_connection connection;
     struct launch launch;
+    char rack[RACK_TEXT];          /* empty: it has none */
     char misroute[CLIENT_WHY_MAX]; /* who else answers at its address */
     char certificate_end[AUTHORITY_DATE], certificate_listener[LISTENER_TEXT];
     enum { UNASKED, TELLS, SHOWS_ONE } certificates; /* it reports those of all its listeners, or not */
@@ -155,6 +158,8 @@ static void mark_listed(struct prober *p,
     if (has_moved || listed->is_fenced != b->seen.fenced) reset_broker(b, listed->is_fenced);
 
     b->address = address;
+    snprintf(b->rack, sizeof b->rack, "%.*s", listed->rack.len > 0 ? listed->rack.len : 0,
+             listed->rack.s ?: "");
     b->is_listed = true;
     b->listed_ms = now;
 }
@@ -579,6 +584,7 @@ static void list_nodes(struct prober *p, const struct quorum_view *q) {
         *seen = b->seen;
         seen->launch = b->launch.kind ? &b->launch : NULL;
         seen->address = address_text(&p->arena, kstr_of(b->address.host), b->address.port);
+        seen->rack = *b->rack ? b->rack : NULL;
         seen->decommissioned = id_list_has(p->layout.decommissioned, p->layout.decommissioned_n, seen->id);
         seen->has_shut_down = id_list_has(p->layout.shut_down, p->layout.shut_down_n, seen->id);
         seen->is_in_maintenance = b->maintenance_ms >= 0;

@@ -35,6 +35,7 @@ struct seen_node {
     const char *certificate_listener; /* NULL: not known */
 
     const char *address;  /* that a broker advertises */
+    const char *rack;     /* a broker's; NULL: it has none */
     bool is_misrouted;    /* REPLY_MISSING, because another broker answers there; `why` says which */
     bool runs;            /* it has fetched from the active controller since it has ceased to answer */
     bool may_run;         /* a later probe will tell */
