@@ -7,6 +7,8 @@
 #include "services/alerts/watch.h"
 #include "services/console/files.h"
 #include "services/registry/service.h"
+#include "services/host/metrics_server.h"
+#include "services/metrics.h"
 #include "services/routes.h"
 
 enum { SENTENCE_MAX = 8 << 10 };
@@ -15,7 +17,8 @@ enum { SENTENCE_MAX = 8 << 10 };
  * the listeners' settings and the limits on requests are that host's. */
 struct web_process {
     struct web_server *http;
-    int clusters_n; /* those that have been opened, or have failed to */
+    struct metrics_server *metrics; /* or NULL */
+    int clusters_n;                 /* those that have been opened, or have failed to */
     struct cluster_services *clusters;
     struct site_cluster *served;
 };
@@ -90,6 +93,14 @@ static int serve_http(struct web_process *web, const struct web_process_options 
     return web_server_start(web->http, &site, error);
 }
 
+static void write_metrics(void *host, struct metric_text *out) { web_metrics_write(host, out); }
+
+static int serve_metrics(struct web_process *web, const char *address, struct strbuf *error) {
+    struct metrics_source source = {"web", write_metrics, &web->clusters[0].host};
+    web->metrics = metrics_server_start(address, source, error);
+    return web->metrics ? 0 : OE_IO;
+}
+
 int web_process_open(const struct web_process_options *o, struct web_process **out, struct strbuf *error) {
     struct web_process *web = xcalloc(1, sizeof *web);
     web->clusters = xcalloc((size_t)o->others_n + 1, sizeof *web->clusters);
@@ -97,6 +108,7 @@ int web_process_open(const struct web_process_options *o, struct web_process **o
 
     int err = open_own_cluster(web, o, error);
     if (!err && web->http) err = serve_http(web, o, error);
+    if (!err && o->metrics_address) err = serve_metrics(web, o->metrics_address, error);
 
     *out = err ? NULL : web;
     if (err) web_process_close(web);
@@ -127,6 +139,7 @@ void web_process_close(struct web_process *web) {
     struct cluster_services *first = web->clusters, *end = first + web->clusters_n;
 
     /* All requests end first, because they use the services. */
+    metrics_server_stop(web->metrics);
     cluster_services_stop_queries(first);
     web_server_drain(web->http);
     for (struct cluster_services *cluster = first; cluster < end; cluster++) cluster_services_stop(cluster);

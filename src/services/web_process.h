@@ -12,6 +12,7 @@ struct web_process;
 struct web_process_options {
     struct web_server_options http; /* listeners NULL: only SQL is served */
     struct cluster_options own;     /* its settings are also those of the server */
+    const char *metrics_address;    /* HOST:PORT that serves only /metrics; or NULL */
     bool has_own_cluster;           /* false: it only serves the others */
 
     /* One whose cluster.bootstrap is NULL has wrong settings. It is listed, but not served. */

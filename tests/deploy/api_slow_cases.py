@@ -75,5 +75,28 @@ def from_installation_to_removal() -> None:
         equal([claim["name"] for claim in claims if "deletionTimestamp" not in claim], [f"data-kafka-{i}" for i in range(5)], "claims")
 
 
+@case(seconds=900, needs=())
+def a_controller_returns_to_the_zone_that_has_none() -> None:
+    """The volumes here belong to no zone, so each pod is placed like one that has lost its own."""
+    with ControlPlane() as cluster:
+
+        def zones() -> list[str]:
+            pods = [cluster.ask("GET", f"{CORE}/pods/kafka-{i}") for i in range(4)]
+            nodes = [json.loads(text)["spec"].get("nodeName") for status, text in pods if status == 200 and "deletionTimestamp" not in text]
+            labels = [cluster.get(f"/api/v1/nodes/{node}")["metadata"]["labels"] for node in nodes if node]
+            return [each["topology.kubernetes.io/zone"] for each in labels] if len(labels) == 4 else []
+
+        cluster.add_volumes(4)
+        cluster.install("{racks: zone, replicas: 4}")
+        before = wait_for(zones, "four pods", TIMEOUT)
+        equal(len(set(before[:3])), 3, "the controllers' zones")
+
+        # Without this one, each zone has one broker.
+        neighbour = before.index(before[3])
+        for _ in range(6):
+            cluster.ask("DELETE", f"{CORE}/pods/kafka-{neighbour}")
+            equal(wait_for(zones, "the new pod", TIMEOUT), before, "the zones")
+
+
 if __name__ == "__main__":
     main()

@@ -50,6 +50,21 @@ def the_budget_and_the_service_select_only_brokers() -> None:
         equal([name for name, labels in pods.items() if selector.items() <= labels.items()], ["StatefulSet/kafka"], "selected")
 
 
+@case(seconds=120, needs=())
+def the_tools_have_the_users_annotations_and_labels() -> None:
+    """A sidecar that the brokers have opted out of would keep a hook from ever ending."""
+    given = {"podAnnotations": {"mesh": "on", "a": "1", "prometheus.io/scrape": "true"}, "toolPodAnnotations": {"mesh": "off"},
+             "podLabels": {"team": "7", "inject": "true"}, "toolPodLabels": {"inject": "false"}}  # fmt: skip
+    objects = render(EVERYTHING | given)
+    tools = [each for name, each in objects.items() if name.startswith("Job/") or name == "Deployment/kafka-balance"]
+    equal(len(tools), 4, "the tools")
+
+    for pod in (each["spec"]["template"]["metadata"] for each in tools):
+        equal(pod["annotations"], {"mesh": "off", "a": "1"}, "the annotations")
+        equal((pod["labels"]["team"], pod["labels"]["inject"]), ("7", "false"), "the labels")
+    equal(objects["StatefulSet/kafka"]["spec"]["template"]["metadata"]["labels"]["inject"], "true", "the brokers' label")
+
+
 @case(seconds=200, needs=())
 def no_node_port_bypasses_the_source_ranges() -> None:
     without_logins = render({"external": EVERYTHING["external"]})

@@ -1,4 +1,6 @@
 """The chart's alerts and dashboard, in a real Prometheus that scrapes three nodes as the chart's PodMonitor would."""
+import contextlib
+import http.client
 import json
 import math
 import re
@@ -7,10 +9,12 @@ import urllib.request
 from pathlib import Path
 
 from dashboards.prometheus import SECONDS, Server
-from lib.broker import free_port
+from lib.broker import Broker, free_port
 from lib.case import case, case_folder, check, equal, main, wait_for
+from lib.disks import metric
 from lib.grants import ottla
 from lib.nodes import BOTH, Nodes
+from lib.web import Web
 from programs import NAMESPACE, Json, render
 
 MONITORED = {"monitoring": {"podMonitor": True, "rules": True, "dashboard": True, "labels": {"release": "prometheus"}}}
@@ -27,17 +31,32 @@ def the_objects_fit_together() -> None:
     check(render({"monitoring": None}), "an upgrade that reuses older values fails")
 
     objects = render(MONITORED)
-    for name in ("PodMonitor/kafka", "PrometheusRule/kafka", "ConfigMap/kafka-dashboard"):
+    for name in ("PodMonitor/kafka", "PodMonitor/kafka-console", "PrometheusRule/kafka", "ConfigMap/kafka-dashboard"):
         equal(objects[name]["metadata"]["labels"]["release"], "prometheus", f"the label of {name}")
 
-    monitor, pod = objects["PodMonitor/kafka"]["spec"], objects["StatefulSet/kafka"]["spec"]["template"]
-    equal(monitor["selector"]["matchLabels"], pod["metadata"]["labels"], "the monitor's selector")
-    check(monitor["podMetricsEndpoints"][0]["port"] in [port["name"] for port in pod["spec"]["containers"][0]["ports"]], "no such port")
+    for name, owner in (("kafka", "StatefulSet"), ("kafka-console", "Deployment")):
+        monitor, pod = objects[f"PodMonitor/{name}"]["spec"], objects[f"{owner}/{name}"]["spec"]["template"]
+        equal(monitor["selector"]["matchLabels"], pod["metadata"]["labels"], "the monitor's selector")
+        check(monitor["podMetricsEndpoints"][0]["port"] in [port["name"] for port in pod["spec"]["containers"][0]["ports"]], "no such port")
 
     rules = Path(case_folder(), "rules.json")
     rules.write_text(json.dumps(objects["PrometheusRule/kafka"]["spec"]), "utf-8")
     with Server({"rule_files": [str(rules)]}) as prometheus, urllib.request.urlopen(f"http://{prometheus.address}/api/v1/rules") as answer:
         check(json.load(answer)["data"]["groups"][0]["rules"], "Prometheus has loaded no rule")  # it does not start with a wrong one
+
+
+@case(seconds=120, needs=())
+def the_console_is_scraped_and_stays_closed() -> None:
+    console = render(MONITORED)["Deployment/kafka-console"]["spec"]["template"]["spec"]["containers"][0]
+    (option,) = (word for word in console["command"] if word.startswith("--metrics="))
+    equal(option, f"--metrics=:{console['ports'][0]['containerPort']}", "the console's option")
+
+    port = free_port()
+    with Broker("ottla").start() as node, Web(node.bootstrap, f"--metrics=127.0.0.1:{port}"):
+        check(metric(port, "ottla_web_memory_bytes") > 0, "the console's memory is not reported")
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port)) as connection:
+            connection.request("GET", "/subjects")
+            equal(connection.getresponse().status, 404, "the registry on that port")
 
 
 @case(seconds=600, needs=())

@@ -53,7 +53,7 @@ console:
   serviceAccountName: ""
 
 monitoring:
-  podMonitor: false # a PodMonitor for the brokers; needs the Prometheus operator
+  podMonitor: false # PodMonitors for the brokers and the console; needs the Prometheus operator
   rules: false # a PrometheusRule with alerts; likewise
   dashboard: false # a config map for Grafana's sidecar
   labels: {} # of these three, such as the one by which your Prometheus selects them
@@ -77,9 +77,11 @@ podLabels: {}
 priorityClassName: ""
 serviceAccountName: ""
 
-# Of the hooks' pods and the balancer's.
+# Of the pods of hooks and jobs, and the balancer's. They also get podAnnotations and podLabels, which count less.
 toolResources:
   requests: {cpu: 50m, memory: 64Mi}
+toolPodAnnotations: {}
+toolPodLabels: {}
 
 # Of all pods.
 nodeSelector: {}

@@ -98,8 +98,7 @@ until set_up; do sleep 2; done
 
 {{/* The pod of the job that runs it. */}}
 {{- define "ottla.consoleUserPod" -}}
-metadata:
-  labels: {{- include "ottla.labels" (list . "console-user") | nindent 4 }}
+metadata: {{- include "ottla.toolMetadata" (list . "console-user") | nindent 2 }}
 spec:
   {{- include "ottla.pod" . | nindent 2 }}
   restartPolicy: OnFailure

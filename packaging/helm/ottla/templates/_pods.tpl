@@ -26,6 +26,21 @@ app.kubernetes.io/instance: {{ (index . 0).Release.Name | quote }}
 app.kubernetes.io/component: {{ index . 1 }}
 {{- end }}
 
+{{/* (list $ COMPONENT): the metadata of a tool's pod. It has what the brokers have, since a service mesh or a policy goes by that. But it
+serves no metrics. */}}
+{{- define "ottla.toolMetadata" -}}
+{{- $values := (index . 0).Values }}
+{{- $annotations := dict }}
+{{- range $key, $value := $values.podAnnotations }}
+{{- if not (hasPrefix "prometheus.io/" $key) }}{{ $_ := set $annotations $key $value }}{{ end }}
+{{- end }}
+{{- range $key, $value := $values.toolPodAnnotations }}{{ $_ := set $annotations $key $value }}{{ end -}}
+labels: {{- merge (include "ottla.labels" . | fromYaml) ($values.toolPodLabels | default dict) ($values.podLabels | default dict) | toYaml | nindent 2 }}
+{{- with $annotations }}
+annotations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
 {{- define "ottla.pod" -}}
 {{- /* A service called kafka would add variables such as KAFKA_PORT, which the image takes for settings. */ -}}
 enableServiceLinks: false

@@ -11,8 +11,7 @@ spec:
   selector:
     matchLabels: {{- $labels | nindent 6 }}
   template:
-    metadata:
-      labels: {{- $labels | nindent 8 }}
+    metadata: {{- include "ottla.toolMetadata" (list . "balance") | nindent 6 }}
     spec:
       {{- include "ottla.pod" . | nindent 6 }}
       containers:

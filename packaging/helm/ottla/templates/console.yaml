@@ -5,6 +5,7 @@
 {{- $names := concat (list $name $host (print $host ".svc") (print $host ".svc." .Values.clusterDomain)) .Values.console.hostNames }}
 {{- $bootstrap := include "ottla.hosts" (list . .Values.controllers ":9092") }}
 {{- $https := include "ottla.consoleTlsSecret" . }}
+{{- $isScraped := (.Values.monitoring | default dict).podMonitor }}
 {{- $password := "" }}
 {{- if and .Values.auth.enabled (not .Values.console.passwordSecretName) }}
 {{- $secret := include "ottla.consolePasswordSecret" . }}
@@ -73,6 +74,9 @@ spec:
             - web
             - --bootstrap-server={{ $bootstrap }}
             - --config-file={{ .Values.auth.enabled | ternary "/tmp" "/mnt/shared/config" }}/console.properties
+          {{- if $isScraped }}
+            - --metrics=:9644
+          {{- end }}
           {{- if .Values.console.service }}
             - --name={{ join "," $names }}
             {{- if $https }}
@@ -84,10 +88,17 @@ spec:
             {{- if not .Values.auth.enabled }}
             - --open-to-all
             {{- end }}
-          ports:
-            - {name: web, containerPort: 8080}
           readinessProbe:
             tcpSocket: {port: web} # it is needed most when the cluster does not answer
+          {{- end }}
+          {{- if or .Values.console.service $isScraped }}
+          ports:
+            {{- if .Values.console.service }}
+            - {name: web, containerPort: 8080}
+            {{- end }}
+            {{- if $isScraped }}
+            - {name: metrics, containerPort: 9644}
+            {{- end }}
           {{- end }}
           resources: {{- toYaml .Values.console.resources | nindent 12 }}
           volumeMounts:

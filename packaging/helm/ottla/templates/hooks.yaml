@@ -13,8 +13,7 @@ metadata:
 spec:
   backoffLimit: 0
   template:
-    metadata:
-      labels: {{- include "ottla.labels" (list $ "hook") | nindent 8 }}
+    metadata: {{- include "ottla.toolMetadata" (list $ "hook") | nindent 6 }}
     spec:
       {{- include "ottla.pod" $ | nindent 6 }}
       restartPolicy: Never

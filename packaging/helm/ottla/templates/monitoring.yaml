@@ -18,6 +18,20 @@ spec:
     matchLabels: {{- include "ottla.labels" (list . "broker") | nindent 6 }}
   podMetricsEndpoints:
     - port: metrics
+{{- if .Values.console.enabled }}
+---
+# Its own job, because the rules take each target of the other for a broker.
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ .Release.Name }}-console
+  labels: {{- toYaml $labels | nindent 4 }}
+spec:
+  selector:
+    matchLabels: {{- include "ottla.labels" (list . "console") | nindent 6 }}
+  podMetricsEndpoints:
+    - port: metrics
+{{- end }}
 {{- end }}
 {{- if $wanted.rules }}
 {{- $rules := .Files.Get "files/alerts.yaml" | replace "JOB" $job | fromYamlArray }}

@@ -46,6 +46,22 @@ spec:
           whenUnsatisfiable: {{ eq .Values.racks "zone" | ternary "DoNotSchedule" "ScheduleAnyway" }}
           labelSelector:
             matchLabels: {{- $labels | nindent 14 }}
+        {{- if eq .Values.racks "zone" }}
+        # The quorum survives a zone only if the controllers are spread, too. Kubernetes allows just one strict rule for a key. Nor could
+        # this one be strict: it would keep pods pending whose volumes already share a zone. `ottla cluster health` reports that.
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{- $labels | nindent 14 }}
+            matchExpressions:
+              - key: statefulset.kubernetes.io/pod-name
+                operator: In
+                values:
+                  {{- range until (int .Values.controllers) }}
+                  - {{ $.Release.Name }}-{{ . }}
+                  {{- end }}
+        {{- end }}
       containers:
         - name: ottla
           {{- include "ottla.container" . | nindent 10 }}
