@@ -66,6 +66,15 @@ def keys_are_checked_and_hidden():
         equal(issuer.requests, [], "the requests to the token_uri of a connector's key")
 
 
+@case(needs=())
+def googles_token_service_must_be_allowed() -> None:
+    """The connector is only validated, so nothing is sent to the store's address, which is reserved for examples."""
+    with tempfile.TemporaryDirectory() as folder, ConnectNode({"ottla.connect.allowed.hosts": "192.0.2.1:8443"}) as node:
+        key = clouds.service_account_key(folder, f"http://{dead().address}")
+        config = sink(GOOGLE, {"store.url": "https://192.0.2.1:8443", "gcs.credentials.json": key})
+        check_problems(node, [(config, "gcs.credentials.json", words) for words in ("oauth2.googleapis.com", "allowed.hosts")])
+
+
 @case(seconds=240, needs=())
 def the_machines_own_credentials():
     token, outage = json_response(200, {"access_token": "machine", "expires_in": 3600}), []

@@ -207,12 +207,12 @@ def the_first_identity_at_azure_counts():
 
 
 @case(needs=())
-def only_a_command_does_not_wait_for_the_metadata_service():
+def only_a_command_outside_a_pod_does_not_wait_for_the_metadata_service():
     with AzureMock() as mock, HttpMock(lambda _: response(404)) as updating:
         machine = {"AZURE_STORAGE_ACCOUNT": ACCOUNT, "AZURE_STORAGE_SERVICE_ENDPOINT": mock.url, "AZURE_TOKEN_CREDENTIALS": ""}
         for url, saying in ((updating.url, "answers 404"), (f"http://{dead().address}", "does not answer either")):
-            with Store({**machine, "AZURE_POD_IDENTITY_AUTHORITY_HOST": url}) as store:
-                for is_command, code in ((1, "refused"), (0, "failed")):
+            for pod, is_command, code in (("", 1, "refused"), ("", 0, "failed"), ("127.0.0.1", 1, "failed")):
+                with Store({**machine, "AZURE_POD_IDENTITY_AUTHORITY_HOST": url, "KUBERNETES_SERVICE_HOST": pod}) as store:
                     store.expect("ok", "open", mock.store_url, is_command, "", 0)
                     store.expect(code, "prepare", saying=saying)
 
@@ -266,6 +266,23 @@ def the_first_identity_at_google_counts():
         check_refused(mock, {**user, "GOOGLE_APPLICATION_CREDENTIALS": '{"private_key": "s3cr3t"}'}, "expected the path")
         check_refused(mock, {**user, "GOOGLE_APPLICATION_CREDENTIALS": "eyJs3cr3t="}, "GOOGLE_APPLICATION_CREDENTIALS names cannot be read")
         check_refused(mock, {**machine, "NO_GCE_CHECK": "true"}, "no credentials for Google")
+
+
+@case(needs=())
+def a_new_pod_asks_the_metadata_service_again() -> None:
+    """GKE's takes no connections from a pod at first, and then does not know it yet."""
+    for is_command in (1, 0):
+        refusals = [response(403), response(404)]
+        with GoogleMock() as mock, HttpMock(lambda _, left=refusals: left.pop() if left else token("late")) as issuer:
+            with Store(google_env(mock, issuer)) as store:
+                store.expect("ok", "open", mock.store_url, is_command, "", RETRY_MS)
+                store.expect("ok", "prepare")
+            equal(mock.calls[-1].headers["Authorization"], "Bearer late", "the token")
+
+            # Without time for retries, a failure that would be repeated shows as "failed".
+            with Store({**google_env(mock, issuer), "GCE_METADATA_HOST": dead().address}) as store:
+                store.expect("ok", "open", mock.store_url, is_command, "", 0)
+                store.expect("failed", "prepare", saying="does not answer either")
 
 
 @case(needs=())

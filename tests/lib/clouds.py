@@ -44,11 +44,13 @@ def service_account_key(folder, token_uri):
 
 class CloudMock(HttpMock):
     """objects, calls, faults_of, outage and page_size: as in S3Mock. The actions are put, get, delete, list, begin, part and complete.
-    accepts: says whether a value of Authorization, or None, is valid. store_url and env: for a process that uses it."""
+    accepts: says whether a value of Authorization, or None, is valid. store_url and env: for a process that uses it.
+    is_locked: says whether the object of a name may be neither deleted nor overwritten. refused: the names for which it has said so."""
 
     def __init__(self):
         self.objects, self.calls, self.page_size, self.accepts = {}, [], 1000, lambda _: True
         self.faults_of, self.outage, self.lock = collections.defaultdict(list), None, threading.Lock()
+        self.is_locked, self.refused = lambda _: False, []
         super().__init__(self.serve)
 
     def serve(self, request):
@@ -68,6 +70,16 @@ class CloudMock(HttpMock):
             waiting = self.faults_of[call.action]
             fault = self.outage or (waiting.pop(0) if waiting else None)
         return Last(fault(work)) if fault else work()
+
+    def refuse_if_locked(self, name: str) -> bytes | None:
+        """The clouds do not say whether a lock or a condition is checked first. Here it is the lock."""
+        if name not in self.objects or not self.is_locked(name):
+            return None
+        self.refused.append(name)
+        return self.error(*self.LOCKED)
+
+    def do_delete(self, call):
+        return self.refuse_if_locked(call.name) or (self.no_object() if self.objects.pop(call.name, None) is None else response(self.DELETED))
 
     def do_get(self, call):
         if (body := self.objects.get(call.name)) is None:
@@ -97,6 +109,8 @@ class CloudMock(HttpMock):
 class AzureMock(CloudMock):
     """hierarchical: it lists like an account with a hierarchical namespace."""
 
+    LOCKED, DELETED = (409, "BlobImmutableDueToPolicy"), 202
+
     def __init__(self, hierarchical=False):
         self.hierarchical, self.blocks = hierarchical, collections.defaultdict(dict)
         super().__init__()
@@ -121,6 +135,8 @@ class AzureMock(CloudMock):
         return None if base64.b64decode(call.headers["Content-MD5"]) == hashlib.md5(call.body).digest() else self.error(400, "Md5Mismatch")
 
     def store(self, call, body):
+        if refusal := self.refuse_if_locked(call.name):
+            return refusal
         if call.headers["If-None-Match"] == "*" and call.name in self.objects:
             return self.error(409, "BlobAlreadyExists")
         self.objects[call.name] = body
@@ -140,9 +156,6 @@ class AzureMock(CloudMock):
             return self.error(400, "InvalidBlockList")
         return self.check_body(call) or self.store(call, b"".join(blocks[block] for block in named))
 
-    def do_delete(self, call):
-        return self.no_object() if self.objects.pop(call.name, None) is None else response(202)
-
     def do_list(self, call):
         directories, order = set(), str
         if self.hierarchical and "delimiter" not in call.query:
@@ -161,6 +174,8 @@ class AzureMock(CloudMock):
 
 class GoogleMock(CloudMock):
     """Like Google, it ignores If-None-Match. kept_max: how many new bytes of a chunk it keeps. rules: its lifecycle rules; none is applied."""
+
+    LOCKED, DELETED = (403, "retentionPolicyNotMet"), 204
 
     def __init__(self):
         self.sessions, self.kept_max, self.rules = {}, 1 << 30, []
@@ -185,6 +200,8 @@ class GoogleMock(CloudMock):
     def store(self, query, properties, body):
         if properties["crc32c"] != crc_text(body):
             return self.error(400, "invalid")
+        if refusal := self.refuse_if_locked(properties["name"]):
+            return refusal
         if query.get("ifGenerationMatch") == "0" and properties["name"] in self.objects:
             return self.error(412, "conditionNotMet")
         self.objects[properties["name"]] = body
@@ -213,9 +230,6 @@ class GoogleMock(CloudMock):
 
         kept += call.body[known : known + self.kept_max]
         return self.store(query, properties, bytes(kept)) if len(kept) == int(size) else response(308, Range=f"bytes=0-{len(kept) - 1}")
-
-    def do_delete(self, call):
-        return self.no_object() if self.objects.pop(call.name, None) is None else response(204)
 
     def do_list(self, call):
         names, folders, token = self.page(self.objects, call.query, "pageToken", "maxResults")

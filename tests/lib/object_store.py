@@ -21,7 +21,7 @@ class Store:
         self.temporary = tempfile.TemporaryDirectory(prefix="store-")
         self.folder = pathlib.Path(self.temporary.name)
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}
-        env = {**inherited, "HOME": str(self.folder), **(env or {}), "AWS_EC2_METADATA_DISABLED": "true"}
+        env = {**inherited, "HOME": str(self.folder), "KUBERNETES_SERVICE_HOST": "", **(env or {}), "AWS_EC2_METADATA_DISABLED": "true"}
         program = os.path.join(os.path.dirname(ottla_binary()), "tests", "copies", "store_shell")
         self.process = bound.popen([program], stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=env, cwd=self.folder, encoding="utf-8")
 

@@ -48,6 +48,8 @@ enum host_verdict allowed_hosts_judge(const struct allowed_hosts *hosts, const c
                                       const char *address, int port);
 /* Does the list allow the name itself, or is no name server asked for it? Pure. */
 bool allowed_hosts_may_look_up(const struct allowed_hosts *hosts, const char *name, int port);
+/* false: the list refuses the name, whichever addresses it has. Pure. */
+bool allowed_hosts_may_allow(const struct allowed_hosts *hosts, const char *name, int port);
 /* May a proxy resolve the name, where its addresses cannot be checked? The rule is the same, except that "*"
  * does not count, because users can point a name of their own at any address. Pure. */
 bool allowed_hosts_may_delegate(const struct allowed_hosts *hosts, const char *name, int port);

@@ -168,6 +168,13 @@ static bool is_literal_or_listed(const struct allowed_hosts *hosts, const char *
     return false;
 }
 
+bool allowed_hosts_may_allow(const struct allowed_hosts *hosts, const char *name, int port) {
+    for (const struct host_rule *rule = hosts->rules; rule < hosts->rules + hosts->n; rule++)
+        if ((!rule->port || rule->port == port) && (!rule->name || name_matches(rule->name, name)))
+            return true;
+    return false;
+}
+
 bool allowed_hosts_may_look_up(const struct allowed_hosts *hosts, const char *name, int port) {
     return is_literal_or_listed(hosts, name, port, true);
 }

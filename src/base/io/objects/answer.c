@@ -63,6 +63,21 @@ bool store_answer_has_transient_status(const struct store_answer *answer) {
     return status == 408 || status == 429 || (status >= 500 && status != 501);
 }
 
+bool store_answer_is_locked(const struct store_answer *answer) {
+    /* Google capitalizes its codes in S3's API. Amazon locks only versions, so it refuses no plain delete. */
+    static const char *const codes[] = {
+        "retentionPolicyNotMet",
+        "objectUnderActiveHold", /* Google */
+        "BlobImmutableDueToPolicy",
+        "BlobImmutableDueToLegalHold", /* Azure */
+        "ObjectLocked",
+        "ObjectLockedByBucketPolicy", /* MinIO and Cloudflare */
+    };
+    for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
+        if (!strcasecmp(answer->code, codes[i])) return true;
+    return false;
+}
+
 int store_answer_pause_ms(const struct store_answer *answer) {
     int64_t seconds = answer->http.asked_pause_s;
     int64_t pause_ms = seconds < INT32_MAX ? seconds * 1000 : INT32_MAX;
@@ -84,8 +99,7 @@ bool store_parse_http_date(const char *text, int64_t *ms) {
     return *ms > 0;
 }
 
-/* false: the answer does not say. */
-static bool read_server_time(const struct store_answer *answer, int64_t *ms) {
+bool store_answer_time(const struct store_answer *answer, int64_t *ms) {
     char date[STORE_HEADER_TEXT];
     if (xml_time(xml_find(xml_of(&answer->http.body), "Error"), "ServerTime", ms))
         return *ms > 0 && *ms < YEAR_10000_MS;
@@ -94,7 +108,7 @@ static bool read_server_time(const struct store_answer *answer, int64_t *ms) {
 
 bool store_answer_corrects_skew(const struct store_answer *answer, int64_t *skew_ms) {
     int64_t server_ms;
-    if (!read_server_time(answer, &server_ms)) return false;
+    if (!store_answer_time(answer, &server_ms)) return false;
 
     int64_t measured_ms = server_ms - store_now_ms();
     if (llabs(measured_ms - *skew_ms) <= SKEW_TOLERATED_MS) return false;

@@ -28,11 +28,15 @@ void store_answer_set_code(struct store_answer *answer, const char *code);
 bool store_answer_has_code(const struct store_answer *answer, const char *code);
 /* Does the status say that the same request may succeed later? */
 bool store_answer_has_transient_status(const struct store_answer *answer);
+/* Does the code say that a retention policy, an immutability policy or a hold protects the object? */
+bool store_answer_is_locked(const struct store_answer *answer);
 /* The pause that the server asks for, up to HTTP_RETRY_AFTER_MAX_MS; or 0. */
 int store_answer_pause_ms(const struct store_answer *answer);
 
 /* Reads "Sat, 31 Jan 2026 12:00:00 GMT" as ms since 1970. false: it is no such time. */
 bool store_parse_http_date(const char *text, int64_t *ms);
+/* The server's time when it answered, in ms since 1970. false: the answer does not say. */
+bool store_answer_time(const struct store_answer *answer, int64_t *ms);
 /* This machine's time of day, for signatures: a test that moves the clock does not move this. */
 int64_t store_now_ms(void);
 /* *skew_ms: how far the server's clock was thought to be ahead of store_now_ms. If the answer shows that this

@@ -27,12 +27,11 @@ static int azure_judge_missing(struct bucket *bucket, const char *name, const st
 static bool says_name_is_taken(const struct store_answer *answer) {
     /* InvalidBlockList: another writer's list has discarded these blocks. If the caller then finds no object
      * to compare, it begins again. */
-    static const char *const codes[] = {"BlobAlreadyExists",           "ConditionNotMet",
-                                        "UnauthorizedBlobOverwrite",   "BlobImmutableDueToPolicy",
-                                        "BlobImmutableDueToLegalHold", "InvalidBlockList"};
+    static const char *const codes[] = {"BlobAlreadyExists", "ConditionNotMet", "UnauthorizedBlobOverwrite",
+                                        "InvalidBlockList"};
     for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
         if (store_answer_has_code(answer, codes[i])) return true;
-    return false;
+    return store_answer_is_locked(answer);
 }
 
 static int send_body(struct bucket *bucket, struct bucket_request request, struct strbuf *error) {
@@ -108,7 +107,7 @@ static int azure_put(struct object_store *store, const struct object *object, st
     struct bucket_request whole = {"PUT",
                                    object->name,
                                    .content_type = object_content_type(object),
-                                   .is_conditional = true,
+                                   .is_conditional = !object->replaces,
                                    .begins_object = true,
                                    .body = object,
                                    .len = object->len};

@@ -16,6 +16,8 @@ struct object_store {
     atomic_bool keeps_versions;   /* a delete has only hidden its object */
     atomic_bool lacks_conditions; /* the server has shown that a put can replace an object */
 
+    _Atomic int64_t clock_base_ms; /* the store's time minus clock_mono_ms; 0: not known */
+
     /* For object_store_stalled_ms. A backend whose requests time out leaves them at 0. */
     atomic_int puts_running;
     _Atomic int64_t advanced_ms; /* monotonic */
@@ -45,6 +47,7 @@ struct object_store_ops {
     int (*check_free)(struct object_store *store, const char *name, struct strbuf *error);
     /* OE_EXISTS: whatever the bytes are. */
     int (*put)(struct object_store *store, const struct object *object, struct strbuf *error);
+    /* OE_EXISTS: a lock protects it. */
     int (*delete)(struct object_store *store, const char *name, struct strbuf *error);
     int (*clean)(struct object_store *store, int64_t before_ms, object_filter *is_own, struct strbuf *error);
     int (*get)(struct object_store *store, const char *name, const struct object_range *range,

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
+#include "base/io/clock.h"
 #include "base/secret.h"
 
 enum {
@@ -102,6 +103,14 @@ static int send_discreetly(struct bucket *bucket, const struct http_request *htt
     return err;
 }
 
+/* Only the header counts, because the body may be an object's. */
+static void note_clock(struct bucket *bucket, const struct store_answer *answer) {
+    char date[STORE_HEADER_TEXT];
+    int64_t now_ms;
+    if (store_parse_http_date(store_header(answer, "date", date), &now_ms))
+        atomic_store(&bucket->store.clock_base_ms, now_ms - clock_mono_ms());
+}
+
 int bucket_send(struct bucket *bucket, const struct bucket_request *request, struct http_request *http,
                 struct store_answer *answer, struct strbuf *error) {
     const struct object *body = request->body;
@@ -122,6 +131,8 @@ int bucket_send(struct bucket *bucket, const struct bucket_request *request, str
         strbuf_adds(error, "; if this lasts, check the endpoint's scheme, host and port, and the network");
 
     bool is_success = answer->http.status / 100 == 2;
+    if (is_success) note_clock(bucket, answer);
+
     if (file.why.len)
         err = object_fail(error, OE_INVALID, "%s", file.why.s);
     else if (is_success && !strbuf_ok(&answer->http.body))

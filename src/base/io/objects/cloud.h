@@ -47,6 +47,9 @@ void cloud_account_free(struct cloud_account *account);
  * The caller frees it. */
 char *cloud_reader_url(const struct cloud_account *account, const char *bucket);
 
+/* Where a connector's own key is exchanged for tokens, which its guards must allow; or NULL. Static. */
+const char *cloud_token_url(const struct cloud_account *account);
+
 /* ---- stores; each takes over the account, and sends nothing yet ---- */
 
 /* What a connector's store borrows. */

@@ -82,6 +82,7 @@ int cloud_attempt(struct bucket *bucket, const struct bucket_request *request, s
 int cloud_delete(struct object_store *store, const char *name, struct strbuf *error) {
     struct store_answer answer;
     int err = bucket_ask_object(bucket_of(store), &(struct bucket_request){"DELETE", name}, &answer, error);
+    if (err == OE_INVALID && store_answer_is_locked(&answer)) err = OE_EXISTS;
     store_answer_free(&answer);
     return err == OE_NOTFOUND ? 0 : err;
 }

@@ -81,8 +81,7 @@ static const char *google_read_refusal(struct store_answer *answer) {
     if (store_answer_has_transient_status(answer) || store_answer_has_code(answer, "rateLimitExceeded") ||
         store_answer_has_code(answer, "userRateLimitExceeded"))
         return NULL;
-    if (store_answer_has_code(answer, "retentionPolicyNotMet") ||
-        store_answer_has_code(answer, "objectUnderActiveHold"))
+    if (store_answer_is_locked(answer))
         return "a retention policy or a hold protects the object: keep data for longer than the bucket locks "
                "it";
     if (store_answer_has_code(answer, "orgPolicyConstraintFailed"))

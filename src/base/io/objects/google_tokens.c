@@ -130,6 +130,12 @@ static int sign_jwt(const struct jvalue *file, const char *source, struct strbuf
     return 0;
 }
 
+const char *cloud_token_url(const struct cloud_account *account) {
+    /* A connector's key for an emulator may be made up, so Google is not asked about it (rule 2). */
+    bool is_exchanged = account->cloud == CLOUD_GOOGLE && account->key && tokens_is_real_store(account);
+    return is_exchanged ? TOKEN_URL : NULL;
+}
+
 static int exchange_assertion(const struct token_context *context, const struct jvalue *file, const char *jwt,
                               struct token *token, struct strbuf *error) {
     struct strbuf form;
@@ -137,7 +143,7 @@ static int exchange_assertion(const struct token_context *context, const struct 
     bucket_add_parameter(&form, "grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer");
     bucket_add_parameter(&form, "assertion", jwt);
 
-    /* This request passes no guard of connectors, so a connector's key must not choose where it goes. */
+    /* A connector's guards have admitted only cloud_token_url, so its key must not choose another. */
     const char *url = context->account->key ? NULL : text_in(file, "token_uri");
     int err = token_ask(context, &(struct token_request){url ?: TOKEN_URL, form.s}, token, error);
     wipe_strbuf(&form);
@@ -146,8 +152,7 @@ static int exchange_assertion(const struct token_context *context, const struct 
 
 static int from_service_account(const struct token_context *context, const struct jvalue *file,
                                 const char *source, struct token *token, struct strbuf *error) {
-    /* A connector's key for an emulator may be made up, so Google is not asked about it (rule 2). */
-    bool is_exchanged = !context->account->key || context->is_real_store;
+    bool is_exchanged = !context->account->key || cloud_token_url(context->account);
     struct strbuf jwt;
     strbuf_init(&jwt, SIZE_MAX);
     write_unsigned_jwt(file, context->now_ms / 1000, is_exchanged, &jwt);
@@ -292,13 +297,14 @@ static char *find_gcloud_file(void) {
 
 static int from_metadata(const struct token_context *context, struct token *token, struct strbuf *error) {
     const char *host = store_variable("GCE_METADATA_HOST");
+    bool is_named = host != NULL;
     if (!host && context->is_real_store) host = "169.254.169.254";
     if (!host || !strcasecmp(store_variable("NO_GCE_CHECK") ?: "", "true"))
         return object_fail(error, OE_INVALID, NO_CREDENTIALS);
 
     char *url = xasprintf("http://%s/computeMetadata/v1/instance/service-accounts/default/token", host);
-    struct token_request request = {url, .header = {"Metadata-Flavor", "Google"},
-                                    .if_absent = NO_CREDENTIALS};
+    struct token_request request = {url, .header = {"Metadata-Flavor", "Google"}, .if_absent = NO_CREDENTIALS,
+                                    .is_expected = is_named, .starts_late = true};
     int err = token_ask(context, &request, token, error);
     free(url);
     return err;

@@ -53,6 +53,7 @@ static int ask_write(const struct upload *upload, const struct bucket_request *r
 
     /* A policy of the organization also refuses with 412. */
     bool is_taken = status == 412 && (!*answer->code || store_answer_has_code(answer, "conditionNotMet"));
+    is_taken |= store_answer_is_locked(answer);
     if (err != OE_INVALID || (!is_taken && !is_session_gone)) return err;
     return bucket_fail(upload->bucket, request->name, OE_EXISTS, "exists", error);
 }
@@ -104,9 +105,10 @@ static int put_whole(const struct upload *upload, struct strbuf *error) {
     strbuf_init(&body, SIZE_MAX);
     int err = write_body(upload, boundary, &body, error);
 
+    const char *query = upload->object->replaces ? "uploadType=multipart" : IF_ABSENT "&uploadType=multipart";
     struct bucket_request request = {"POST",
                                      upload->object->name,
-                                     IF_ABSENT "&uploadType=multipart",
+                                     query,
                                      type,
                                      .body = &(struct object){.bytes = body.s, .len = body.len},
                                      .len = body.len};

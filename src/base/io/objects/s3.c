@@ -58,6 +58,7 @@ static int s3_delete(struct object_store *store, const char *name, struct strbuf
     char marker[STORE_HEADER_TEXT];
     if (!err && !strcmp(store_header(&answer, "x-amz-delete-marker", marker), "true"))
         atomic_store(&store->keeps_versions, true);
+    if (err == OE_INVALID && store_answer_is_locked(&answer)) err = OE_EXISTS;
     store_answer_free(&answer);
     return err == OE_NOTFOUND ? 0 : err;
 }

@@ -4,18 +4,9 @@
 
 #include "base/io/objects/s3_request.h"
 
-bool s3_is_locked(const struct store_answer *answer) {
-    /* Those of MinIO and Cloudflare, and two of Google. Amazon's is AccessDenied. */
-    static const char *const codes[] = {"ObjectLocked", "ObjectLockedByBucketPolicy", "RetentionPolicyNotMet",
-                                        "ObjectUnderActiveHold"};
-    for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
-        if (store_answer_has_code(answer, codes[i])) return true;
-    return false;
-}
-
 /* NULL: the answer names no cause that has its own advice. The server's words only choose the advice. */
 static const char *advice_by_cause(const struct store_answer *answer) {
-    if (s3_is_locked(answer) || aws_answer_mentions(answer, "by object lock") ||
+    if (store_answer_is_locked(answer) || aws_answer_mentions(answer, "by object lock") ||
         aws_answer_mentions(answer, "WORM protected"))
         return "Object Lock or a retention policy protects the object until its retention period or legal "
                "hold ends: keep data for longer than the bucket locks it";

@@ -138,7 +138,7 @@ static int prepare_login(struct s3_store *s3, struct login *login, struct strbuf
 
 /* Is repeating the request useless, whatever the status says? The error's code must have been read. */
 static bool has_final_cause(const struct bucket_request *request, const struct store_answer *answer) {
-    return s3_is_locked(answer) || store_answer_has_code(answer, "PreconditionFailed") ||
+    return store_answer_is_locked(answer) || store_answer_has_code(answer, "PreconditionFailed") ||
            store_answer_has_code(answer, "NoSuchUpload") ||
            (request->conflict_is_final && store_answer_has_code(answer, "ConditionalRequestConflict"));
 }

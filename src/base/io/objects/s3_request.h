@@ -47,8 +47,6 @@ int s3_attempt(struct bucket *bucket, const struct bucket_request *request, stru
 
 /* ---- s3_advice.c ---- */
 
-/* Does the error's code name Object Lock, or the server's own kind of retention? */
-bool s3_is_locked(const struct store_answer *answer);
 /* Appends what the user can do about a final refusal. */
 void s3_add_advice(const struct s3_store *s3, const struct bucket_request *request,
                    const struct store_answer *answer, struct strbuf *error);

@@ -58,6 +58,10 @@ static int judge_refusal(struct s3_store *s3, const struct bucket_request *reque
     if (status == 412 || store_answer_has_code(answer, "PreconditionFailed"))
         return bucket_fail(&s3->bucket, request->name, OE_EXISTS, "exists", error);
 
+    /* A server may look at the lock before the condition. That tells a probe nothing about conditions. */
+    if (store_answer_is_locked(answer) && !request->is_probe)
+        return bucket_fail(&s3->bucket, request->name, OE_EXISTS, "exists", error);
+
     /* The upload has been cleaned away, or an attempt whose answer was lost has completed it. If the caller
      * then finds no object to compare, it begins again. */
     if (store_answer_has_code(answer, "NoSuchUpload"))
@@ -293,9 +297,8 @@ static int try_upload(struct s3_store *s3, const struct object *object, struct f
 /* A feature is given up for later objects only if this one succeeds without it, since the refusal may have
  * had another cause. */
 int s3_upload(struct s3_store *s3, const struct object *object, bool is_probe, struct strbuf *error) {
-    const struct features first = {object->needs_condition ||
-                                       atomic_load(&s3->conditions) != S3_CONDITIONS_REFUSED,
-                                   atomic_load(&s3->checksum)};
+    bool may_have_condition = !object->replaces && atomic_load(&s3->conditions) != S3_CONDITIONS_REFUSED;
+    const struct features first = {object->needs_condition || may_have_condition, atomic_load(&s3->checksum)};
     struct features used = first;
     int err;
 
@@ -333,8 +336,7 @@ static int abort_old_uploads(struct s3_store *s3, struct kstr list, int64_t befo
         bool is_ours = key && id && !strncmp(key, s3->bucket.prefix, prefix_len) &&
                        object_name_is_valid(key + prefix_len) && (!is_own || is_own(key + prefix_len));
 
-        if (is_ours && xml_time(upload, "Initiated", &begun_ms) &&
-            begun_ms - atomic_load(&s3->bucket.skew_ms) < before_ms)
+        if (is_ours && xml_time(upload, "Initiated", &begun_ms) && begun_ms < before_ms)
             err = abort_upload(s3, key + prefix_len, id, false, error);
         free(id);
         free(key);

@@ -176,8 +176,13 @@ int64_t object_store_stalled_ms(const struct object_store *store) {
     return store->puts_running ? clock_mono_ms() - store->advanced_ms : 0;
 }
 
-int object_store_delete(struct object_store *store, const char *name, struct strbuf *error) {
+int object_store_delete_unless_locked(struct object_store *store, const char *name, struct strbuf *error) {
     RETURN_REPEATED(store, name, error, store->ops->delete (store, name, error));
+}
+
+int object_store_delete(struct object_store *store, const char *name, struct strbuf *error) {
+    int err = object_store_delete_unless_locked(store, name, error);
+    return err == OE_EXISTS ? OE_INVALID : err;
 }
 
 const char *object_store_delete_warning(struct object_store *store) {
@@ -210,6 +215,12 @@ int object_store_clean(struct object_store *store, int64_t before_ms, object_fil
 }
 
 /* ---- reading ---- */
+
+bool object_store_now(const struct object_store *store, int64_t *now_ms) {
+    int64_t base_ms = atomic_load(&store->clock_base_ms);
+    if (base_ms) *now_ms = base_ms + clock_mono_ms();
+    return base_ms != 0;
+}
 
 int object_store_size(struct object_store *store, const char *name, int64_t *size, struct strbuf *error) {
     RETURN_REPEATED(store, name, error, store->ops->size(store, name, size, error));

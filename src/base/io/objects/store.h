@@ -1,6 +1,6 @@
-/* A place for objects: named bytes that appear whole or not at all, and are never replaced. It is a folder
- * (folder.h), a bucket of S3 (s3.h), or one of Azure or Google (cloud.h). Calls block, so they are not for
- * loops. Any number of threads may use a store at once, unless it has an object_retry.
+/* A place for objects: named bytes that appear whole or not at all, and are replaced only on request. It is
+ * a folder (folder.h), a bucket of S3 (s3.h), or one of Azure or Google (cloud.h). Calls block, so they are
+ * not for loops. Any number of threads may use a store at once, unless it has an object_retry.
  *
  * A call returns 0, or one of these with one line in *error, which it overwrites:
  *
@@ -96,6 +96,7 @@ struct object {
     bool is_direct;
     const char *tags;     /* for S3, encoded like a URL's query; or NULL */
     bool needs_condition; /* if S3 refuses If-None-Match, the put fails instead of going without it */
+    bool replaces;        /* only for a small object in a connector's bucket: the put has no condition */
 };
 
 /* OE_EXISTS: there is an object of this name. */
@@ -103,10 +104,14 @@ int object_store_check_free(struct object_store *store, const char *name, struct
 /* Puts it only if it is absent. When it returns 0, these bytes are durable under the name. OE_EXISTS: the
  * name has other bytes, which stay. On a server without conditional writes (s3_probe.c), two puts of one name
  * that overlap in time may both succeed, and a store with an object_retry must check first that the name is
- * free. OE_INVALID also if the object's file cannot be read. */
+ * free. OE_INVALID also if the object's file cannot be read. With `replaces`, OE_EXISTS means that a lock
+ * protects the other bytes. */
 int object_store_put(struct object_store *store, const struct object *object, struct strbuf *error);
 /* 0 also if there is no such object. */
 int object_store_delete(struct object_store *store, const char *name, struct strbuf *error);
+/* The same for a caller that can try again later. OE_EXISTS: a retention policy, an immutability policy or a
+ * hold protects the object, as any bucket may do for a while. */
+int object_store_delete_unless_locked(struct object_store *store, const char *name, struct strbuf *error);
 /* NULL, or a static sentence for the user: the deletes so far have freed no space, and what to do about
  * it. */
 const char *object_store_delete_warning(struct object_store *store);
@@ -120,12 +125,17 @@ const char *object_store_lifecycle_warning(struct object_store *store);
 int64_t object_store_stalled_ms(const struct object_store *store);
 typedef bool object_filter(const char *name);
 /* Removes what killed writers have left, which no list shows but which takes space: unfinished uploads from
- * before that time, in ms since 1970. It may break a put that began before then and still runs. Other
- * programs upload into buckets too, so there it takes only names that is_own accepts; NULL accepts all. */
+ * before that time, in ms since 1970 by the store's clock. It may break a put that began before then and
+ * still runs. Other programs upload into buckets too, so there it takes only names that is_own accepts; NULL
+ * accepts all. */
 int object_store_clean(struct object_store *store, int64_t before_ms, object_filter *is_own,
                        struct strbuf *error);
 
 /* ---- reading ---- */
+
+/* The time by the store's own clock, as its last answer has shown it, in ms since 1970. It may be a second
+ * early. false: the store is a folder, or has not answered with its time. Any thread; does not block. */
+bool object_store_now(const struct object_store *store, int64_t *now_ms);
 
 /* Reads exactly len bytes from the position `at` on. After an error the contents of `to` are undefined. */
 int object_store_get(struct object_store *store, const char *name, int64_t at, void *to, size_t len,

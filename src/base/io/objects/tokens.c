@@ -27,6 +27,7 @@ enum {
     FAILED_PAUSE_MS = 10000,
     TIMEOUT_MS = 10000,
     METADATA_CONNECT_MS = 2000,
+    NEW_POD_MS = 30000, /* for so long, a metadata service may not know a pod yet */
     LIFE_MAX_S = 7 * 86400,
     FILE_MAX = 1 << 20, /* bytes */
 };
@@ -43,6 +44,8 @@ struct tokens {
     char *current;                /* NULL: there has been none yet */
     int64_t renew_ms, expires_ms; /* monotonic */
     int64_t pause_s;              /* what the service has asked for, with its last failure */
+    int64_t first_asked_ms;       /* monotonic; 0: the source has not been asked yet */
+    int64_t service_skew_ms;      /* as in answer.h, for the service that issues the tokens */
 };
 
 static bool is_on_this_machine(const char *url) {
@@ -51,6 +54,10 @@ static bool is_on_this_machine(const char *url) {
     bool is_loopback = host && connect_is_loopback(host);
     free(host);
     return is_loopback;
+}
+
+bool tokens_is_real_store(const struct cloud_account *account) {
+    return url_is_https(account->endpoint) && !is_on_this_machine(account->endpoint);
 }
 
 /* Rule 1. */
@@ -116,8 +123,25 @@ static void add_cause(const struct jvalue *root, struct strbuf *error) {
 }
 
 /* Most machines are in no cloud, and a command's user should not have to wait for the retries. A node may
- * just have started before the service. */
-static bool waits_for_metadata(const struct tokens *tokens) { return !tokens->is_command || tokens->current; }
+ * just have started before the service, and so may a command in a new pod. */
+static bool waits_for_metadata(const struct tokens *tokens, const struct token_request *request) {
+    if (!tokens->is_command || tokens->current) return true;
+
+    bool is_expected = request->is_expected || store_variable("KUBERNETES_SERVICE_HOST");
+    return is_expected && clock_mono_ms() - tokens->first_asked_ms < NEW_POD_MS;
+}
+
+static bool may_pass(const struct tokens *tokens, const struct token_request *request,
+                     const struct store_answer *answer) {
+    int status = answer->http.status;
+    if (store_answer_has_transient_status(answer)) return true;
+    if (status == 410) return true; /* Azure's metadata service is being updated */
+    if (!waits_for_metadata(tokens, request)) return false;
+
+    bool is_new = !tokens->current && clock_mono_ms() - tokens->first_asked_ms < NEW_POD_MS;
+    return (status == 404 && request->is_404_passing) ||
+           (status / 100 == 4 && request->starts_late && is_new);
+}
 
 static int read_answer(const struct token_context *context, const struct token_request *request,
                        const struct store_answer *answer, struct token *token, struct strbuf *error) {
@@ -129,12 +153,12 @@ static int read_answer(const struct token_context *context, const struct token_r
                                             (struct jvalue_rules){.numbers_as_strings = true}, &arena, why);
     int err = 0;
 
-    if (response->status != 200 || !read_token(root, context->now_ms, token)) {
-        /* 410: Azure's metadata service is being updated. */
-        bool is_transient =
-            store_answer_has_transient_status(answer) || response->status == 410 ||
-            (response->status == 404 && request->is_404_passing && waits_for_metadata(context->tokens));
-        err = is_transient ? OE_AGAIN : OE_INVALID;
+    /* A token ends by the clock of the service that has issued it. */
+    int64_t now_ms;
+    if (!store_answer_time(answer, &now_ms)) now_ms = context->now_ms;
+
+    if (response->status != 200 || !read_token(root, now_ms, token)) {
+        err = may_pass(context->tokens, request, answer) ? OE_AGAIN : OE_INVALID;
 
         char *url = url_without_login(request->url);
         strbuf_addf(error, "%.*s answers %d", (int)strcspn(url, "?"), url, response->status);
@@ -154,43 +178,56 @@ int token_ask(const struct token_context *context, const struct token_request *r
 
     const char *body = request->form ?: request->json;
     const char *type = request->form ? "application/x-www-form-urlencoded" : "application/json";
+    struct store_answer answer;
+    store_answer_init(&answer);
     struct http_request http = {.url = request->url,
+                                .header_lines = &answer.header_lines,
                                 .headers = {{"Content-Type", body ? type : NULL}, request->header},
                                 .body = body,
                                 .body_len = body ? strlen(body) : 0,
                                 .timeout_ms = TIMEOUT_MS,
                                 .connect_ms = is_metadata ? METADATA_CONNECT_MS : 0,
                                 .is_cancelled = tokens->is_cancelled};
-    struct store_answer answer = {0};
     object_fail(error, 0, "cannot get a token for the object store: ");
     int err = http_send(is_metadata ? tokens->direct : tokens->http, &http, &answer.http, error);
 
     if (err && is_metadata && !answer.http.was_sent && !tokens->current)
-        err = object_fail(error, waits_for_metadata(tokens) ? OE_AGAIN : OE_INVALID,
+        err = object_fail(error, waits_for_metadata(tokens, request) ? OE_AGAIN : OE_INVALID,
                           "%s (the metadata service does not answer either)", request->if_absent);
     else
         err = err ? OE_AGAIN : read_answer(context, request, &answer, token, error);
 
     tokens->pause_s = answer.http.asked_pause_s;
+    store_answer_corrects_skew(&answer, &tokens->service_skew_ms);
     http_response_free(&answer.http);
+    strbuf_free(&answer.header_lines);
     return err;
 }
 
 /* ---- renewal ---- */
 
+static int ask_source(struct tokens *tokens, struct token *token, struct strbuf *error) {
+    int64_t skew_ms = tokens->service_skew_ms ?: atomic_load(tokens->skew_ms);
+    struct token_context context = {tokens->account, store_now_ms() + skew_ms,
+                                    tokens_is_real_store(tokens->account), tokens};
+    return tokens->source(&context, token, error);
+}
+
 /* With the lock held. A token that is still valid outlasts a source that fails. */
 static int renew(struct tokens *tokens, struct strbuf *error) {
     const struct cloud_account *account = tokens->account;
-    struct token_context context = {account, store_now_ms() + atomic_load(tokens->skew_ms),
-                                    url_is_https(account->endpoint) && !is_on_this_machine(account->endpoint),
-                                    tokens};
     struct token token = {0};
-    int64_t asked_ms = clock_mono_ms();
+    int64_t asked_ms = clock_mono_ms(), skew_ms = tokens->service_skew_ms;
+    if (!tokens->first_asked_ms) tokens->first_asked_ms = asked_ms;
     tokens->pause_s = 0;
 
     /* A key that comes with the account is a connector's own, and goes where the connector says. */
     int err = account->key ? 0 : check_destination(account->endpoint, error);
-    if (!err) err = tokens->source(&context, &token, error);
+    if (!err) err = ask_source(tokens, &token, error);
+
+    /* The service refuses an assertion that was signed with a wrong time, and its answer has the right
+     * one. */
+    if (err && tokens->service_skew_ms != skew_ms) err = ask_source(tokens, &token, error);
     if (err && clock_mono_ms() >= tokens->expires_ms) return err;
 
     if (err) {

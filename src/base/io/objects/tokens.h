@@ -21,7 +21,7 @@ struct token {
 /* What a source gets. */
 struct token_context {
     const struct cloud_account *account;
-    int64_t now_ms;     /* since 1970, by the store's clock */
+    int64_t now_ms;     /* since 1970, by the cloud's clock as far as that is known */
     bool is_real_store; /* at https on another machine: rule 2 */
     struct tokens *tokens;
 };
@@ -30,13 +30,15 @@ struct token_context {
 typedef int token_source(const struct token_context *context, struct token *token, struct strbuf *error);
 token_source azure_fetch_token, google_fetch_token;
 
+/* Rule 2. */
+bool tokens_is_real_store(const struct cloud_account *account);
 /* Is this the JSON of a service account's key, with which a token can be signed? */
 bool google_is_service_account_key(const char *json);
 
 /* ---- for a store; any thread, and calls block ---- */
 
 /* It asks nobody yet, and borrows its arguments. skew_ms: as in answer.h. is_command: somebody waits for
- * the result, so a metadata service that has never given a token is not waited for. */
+ * the result, so a metadata service is waited for only if something shows that it exists. */
 struct tokens *tokens_create(token_source *source, const struct cloud_account *account,
                              const _Atomic int64_t *skew_ms, const atomic_bool *is_cancelled,
                              bool is_command);
@@ -59,6 +61,8 @@ struct token_request {
      * does not exist. Otherwise NULL. */
     const char *if_absent;
     bool is_404_passing; /* Azure's says so while it is being updated */
+    bool is_expected;    /* a variable names the service, so it exists */
+    bool starts_late;    /* GKE's refuses a new pod for its first seconds, with any status */
 };
 
 /* Asks a service for a token. The results are those of a source. */

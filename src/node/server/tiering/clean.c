@@ -189,9 +189,11 @@ static int delete_obsolete(struct tiering *t, struct tier *tier, const struct ti
                                            : OE_NOT_LEADER;
     }
 
-    *more |= totals.obsolete_count > obsolete.n;
+    /* The segments behind a locked one are younger. */
+    bool is_locked = err == OE_EXISTS;
+    *more |= !is_locked && totals.obsolete_count > obsolete.n;
     vec_free(&obsolete);
-    return err;
+    return is_locked ? 0 : err;
 }
 
 enum outcome tier_clean(struct tier_job *job) {

@@ -35,6 +35,9 @@ static int delete_failed_copy(struct tiering *t, struct tier *tier, struct strbu
         err = tiering_delete_objects(t, copy->key, problem);
     else if (copy->state != REMOTE_COPY_FINISHED)
         err = tiering_delete_segment(t, &partition, copy, problem);
+
+    /* Copying cannot wait for a lock to end. The deletion has started, and clean.c finishes it. */
+    if (err == OE_EXISTS) err = 0;
     tier->has_failed_copy = err != 0;
     return err;
 }

@@ -9,7 +9,10 @@
  *   the object                          this process                and leaves the store alone
  *   keeps changing                      is a clone, or has one      until it is restarted
  *   stays, and names another place      is a clone, or has moved    until the operator removes the object
- *   stays, and names this one or none   is the successor            no longer */
+ *   stays, and names this one or none   is the successor            no longer
+ *
+ * A store that locks its objects keeps the old ones for a while. So only the highest count says where a
+ * broker runs, and most beats list only the latest counts. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,7 +36,8 @@
 #define OTHER_OWNER                                                                                          \
     "the last process that used this store as this broker ran elsewhere, so this one copies and deletes "    \
     "nothing. If the broker has moved, remove the objects in %s from the store. If this cluster is a "       \
-    "clone, give it a copy of the store, and remove them there"
+    "clone, give it a copy of the store, and remove them there. If they are locked, add an empty object "    \
+    "named like the last one, with the next number"
 
 enum {
     BEAT_LEAST_MS = 1000,
@@ -41,6 +45,8 @@ enum {
     SILENT_BEATS = 3, /* after so many, the other process counts as gone */
     LIVE_BEATS = 2,   /* one may have been on its way when the predecessor was killed */
     COUNT_DIGITS = 20,
+    BLOCK_DIGITS = 2, /* counts that differ only in their last digits are listed together */
+    BLOCK_BEATS = 100,
     STORE_CHECK_MS = 24 * 3600 * 1000,
     PLACE_MAX = 16 << 10, /* bytes */
 };
@@ -119,12 +125,17 @@ static int note_beat(void *arg, const struct object_entry *entry) {
     return 0;
 }
 
+/* Is it another run's, and not one that this process would have deleted but for a lock? */
+static bool is_rival(const struct heartbeat *h, const struct beat *beat) {
+    return !uuid_equal(&beat->run, &h->run) && beat->count > h->replaced;
+}
+
 /* Returns what the objects of other runs show. */
 static enum standing watch_others(struct tiering *t, struct beats *beats) {
     struct heartbeat *h = &t->heartbeat;
     int64_t highest = 0, now_ms = clock_mono_ms();
     vec_each (beat, beats)
-        if (!uuid_equal(&beat->run, &h->run) && beat->count > highest) highest = beat->count;
+        if (is_rival(h, beat) && beat->count > highest) highest = beat->count;
 
     if (!highest || !h->first_seen) h->first_seen = highest;
     if (highest != h->last_seen) h->seen_ms = now_ms;
@@ -145,12 +156,29 @@ static int check_places(struct tiering *t, struct beats *beats, enum standing *s
     strbuf_init(&place, PLACE_MAX);
 
     vec_each (beat, beats) {
-        if (err || uuid_equal(&beat->run, &t->heartbeat.run)) continue;
+        if (err || !is_rival(&t->heartbeat, beat) || beat->count < t->heartbeat.last_seen) continue;
         err = object_store_get_all(t->store, name_beat(t, beat, name), &place, problem);
         if (!err && is_elsewhere(t->node, &place)) *standing = STANDING_OTHER_OWNER;
     }
     strbuf_free(&place);
     return err;
+}
+
+/* Oldest first, so that the first lock ends it. */
+static int delete_beats(struct tiering *t, struct beats *old, bool others_are_gone, struct strbuf *problem) {
+    struct heartbeat *h = &t->heartbeat;
+    char name[OWN_NAME_MAX];
+    int err = 0;
+    vec_each (beat, old)
+        if (!err && (others_are_gone || !is_rival(h, beat)))
+            err = object_store_delete_unless_locked(t->store, name_beat(t, beat, name), problem);
+
+    h->is_locked = err == OE_EXISTS;
+    if (!h->is_locked) return err;
+
+    if (others_are_gone && h->last_seen > h->replaced) h->replaced = h->last_seen;
+    strbuf_reset(problem);
+    return 0;
 }
 
 /* The new object comes first, so that there always is one. */
@@ -164,15 +192,23 @@ static int write_beat(struct tiering *t, struct beats *old, bool others_are_gone
 
     int err = object_store_put(t->store, &object, problem);
     strbuf_free(&place);
-    vec_each (beat, old)
-        if (!err && (others_are_gone || uuid_equal(&beat->run, &h->run)))
-            err = object_store_delete(t->store, name_beat(t, beat, name), problem);
-    return err;
+    return err ?: delete_beats(t, old, others_are_gone, problem);
+}
+
+/* A lock of a month keeps 86,400 objects. A rival counts on from this process's last count, so it shows in
+ * the block of that count, or else in the full list that ends each block. */
+static void narrow_to_block(const struct tiering *t, char prefix[OWN_NAME_MAX]) {
+    const struct heartbeat *h = &t->heartbeat;
+    bool ends_block = (h->count + 1) % BLOCK_BEATS == 0;
+    if (h->is_locked && t->standing == STANDING_ALONE && !h->last_seen && !ends_block)
+        tiering_own_name(t, prefix, "brokers/%d/%0*" PRId64, t->node->id, COUNT_DIGITS - BLOCK_DIGITS,
+                         h->count / BLOCK_BEATS);
 }
 
 static int list_beats(struct tiering *t, struct beats *beats, struct strbuf *problem) {
     char folder[OWN_NAME_MAX];
     tiering_beat_folder(t, folder);
+    narrow_to_block(t, folder);
     int err = object_store_list(t->store, folder, OBJECT_LIST_ALL, note_beat, beats, problem);
 
     /* A store with this broker's heartbeat is the right one. Nothing is written to one that may not be. */

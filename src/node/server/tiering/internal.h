@@ -155,6 +155,8 @@ struct heartbeat {
     int64_t count;                 /* in the name of its last object */
     int64_t first_seen, last_seen; /* the counts of another process; 0: there is none */
     int64_t seen_ms;               /* when the last one appeared; monotonic */
+    int64_t replaced;              /* the highest count of its predecessors, whose objects a lock may keep */
+    bool is_locked;                /* the store keeps old heartbeats */
     int64_t store_check_ms;        /* monotonic: when the settings of the store are checked next */
 };
 
@@ -167,7 +169,7 @@ struct tiering {
     int64_t interval_ms;
     _Atomic bool stopping;
     _Atomic bool store_answered; /* it was the right one, and took this node's keys, once in this run */
-    atomic_bool has_warned_of_versions;
+    atomic_bool has_warned_of_versions, has_told_of_lock;
     bool is_first_use;          /* the cluster had not used the store when the part started */
     _Atomic int64_t checked_ms; /* when the store has last answered a check (behind.c); monotonic */
     _Atomic enum standing standing;
@@ -266,12 +268,14 @@ int tiering_check_store(struct tiering *t, struct strbuf *problem);
  * manifest agree with the log's tags? */
 int tiering_confirm_objects(struct tiering *t, const struct lineage *log, const struct remote_found *segment,
                             struct strbuf *problem);
+/* OE_EXISTS, and no problem: the store has locked them for now. */
 int tiering_delete_objects(struct tiering *t, const char *key, struct strbuf *problem);
 /* Commits that a segment's deletion has started or finished. epoch: see metadata_write_as_leader. */
 int tiering_note_deletion(struct tiering *t, const struct remote_partition *of,
                           const struct remote_found *segment, enum remote_state state, int32_t epoch,
                           struct strbuf *problem);
-/* Announces the deletion, deletes the objects, and says that they are gone. */
+/* Announces the deletion, deletes the objects, and says that they are gone. OE_EXISTS: as above. The
+ * deletion has then started, so no reader finds the segment, and a later round finishes it. */
 int tiering_delete_segment(struct tiering *t, const struct remote_partition *of,
                            const struct remote_found *segment, struct strbuf *problem);
 
@@ -336,7 +340,7 @@ int tiering_check_alone(const struct tiering *t, struct strbuf *problem);
 
 int stamp_read(struct tiering *t, const struct remote_partition *of, struct stamp *stamp,
                struct strbuf *problem);
-/* Those with a number below this. */
+/* Those with a number below this. OE_EXISTS, and no problem: the store has locked some. */
 int stamps_delete(struct tiering *t, const struct remote_partition *of, int64_t below,
                   struct strbuf *problem);
 /* Appends the partitions that have one. */

@@ -282,8 +282,12 @@ int tiering_delete_objects(struct tiering *t, const char *key, struct strbuf *pr
     char name[REMOTE_NAME_MAX];
     int err = 0;
     for (int object = REMOTE_MANIFEST; object >= 0 && !err; object--)
-        err = object_store_delete(t->store, remote_name(key, (enum remote_object)object, name), problem);
-    if (!err) strbuf_reset(problem); /* the store mentions an object that was gone already */
+        err = object_store_delete_unless_locked(t->store, remote_name(key, (enum remote_object)object, name),
+                                                problem);
+    if (!err || err == OE_EXISTS) strbuf_reset(problem); /* it also mentions an object that was gone */
+
+    if (err == OE_EXISTS && !atomic_exchange(&t->has_told_of_lock, true))
+        LOG_INFO("tiering", "the store locks its objects, so segments are deleted only when their lock ends");
 
     const char *warning = object_store_delete_warning(t->store);
     if (warning && !atomic_exchange(&t->has_warned_of_versions, true)) LOG_WARN("tiering", "%s", warning);
@@ -316,6 +320,6 @@ int tiering_delete_segment(struct tiering *t, const struct remote_partition *of,
         err = tiering_note_deletion(t, of, segment, REMOTE_DELETE_STARTED, -1, problem);
     if (!err) err = tiering_delete_objects(t, segment->key, problem);
     if (!err) err = tiering_note_deletion(t, of, segment, REMOTE_DELETE_FINISHED, -1, problem);
-    if (err) tiering_count(t, of->topic, TIER_DELETE_ERRORS, 1);
+    if (err && err != OE_EXISTS) tiering_count(t, of->topic, TIER_DELETE_ERRORS, 1);
     return err;
 }

@@ -208,6 +208,7 @@ static int delete_beyond_end(struct rewinding *r) {
         ASSERT(r->view->mirror == MIRROR_REWINDING && beyond.at[i].end_offset >= r->view->log.end);
         err = have_followers_cut(r) ? tiering_delete_segment(t, &partition, &beyond.at[i], r->problem)
                                     : OE_AGAIN;
+        if (err == OE_EXISTS) err = 0; /* it no longer counts, and goes when its lock ends */
     }
 
     if (!err && beyond.n)

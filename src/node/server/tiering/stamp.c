@@ -157,8 +157,8 @@ int stamps_delete(struct tiering *t, const struct remote_partition *of, int64_t 
 
     int err = list_numbers(t, of, &numbers, problem);
     for (int i = 0; !err && i < numbers.n && numbers.at[i] < below; i++)
-        err = object_store_delete(t->store, name_stamp(t, of, numbers.at[i], name), problem);
-    if (!err) strbuf_reset(problem);
+        err = object_store_delete_unless_locked(t->store, name_stamp(t, of, numbers.at[i], name), problem);
+    if (!err || err == OE_EXISTS) strbuf_reset(problem);
     vec_free(&numbers);
     return err;
 }
@@ -177,7 +177,11 @@ static int write_stamp(struct tiering *t, const struct remote_partition *of, con
     int err = object_store_put(t->store, &object, problem);
     if (!err || err == OE_EXISTS) strbuf_reset(problem); /* a former leader's, which the next attempt reads */
     strbuf_free(&j.out);
-    return err || stamp->number == 1 ? err : stamps_delete(t, of, stamp->number, problem);
+    if (err || stamp->number == 1) return err;
+
+    /* Only the highest number counts, so a locked stamp can wait for the next one. */
+    err = stamps_delete(t, of, stamp->number, problem);
+    return err == OE_EXISTS ? 0 : err;
 }
 
 struct stamp_search {

@@ -235,7 +235,11 @@ static int sweep_partition(struct sweeping *s, struct tier_findings *findings) {
 
     enum fate fate = fate_of(t, s->partition, &s->stamp);
     if (is_forgotten(fate)) return report_forgotten(s, fate, findings);
-    return fate == TOPIC_STAYS || s->epoch < 0 ? 0 : delete_segments(s, fate);
+    if (fate == TOPIC_STAYS || s->epoch < 0) return 0;
+
+    /* A partition with locked objects stays a suspect, and does not hold up the others. */
+    err = delete_segments(s, fate);
+    return err == OE_EXISTS ? 0 : err;
 }
 
 static int find_partition(const struct remote_partitions *all, const struct remote_partition *wanted) {
@@ -333,7 +337,9 @@ enum outcome tiering_sweep(struct tier_job *job) {
     /* Uploads that a kill has interrupted take space, though no list shows them. */
     if (!err && partitions.n && t->standing == STANDING_ALONE && clock_mono_ms() >= t->tidy_at_ms) {
         t->tidy_at_ms = clock_mono_ms() + DAY_MS;
-        object_store_clean(t->store, clock_wall_ms() - DAY_MS, is_segment_object, &job->problem);
+        int64_t now_ms;
+        if (!object_store_now(t->store, &now_ms)) now_ms = clock_wall_ms();
+        object_store_clean(t->store, now_ms - DAY_MS, is_segment_object, &job->problem);
     }
 
     vec_free(&partitions);

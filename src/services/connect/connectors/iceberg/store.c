@@ -270,9 +270,8 @@ int iceberg_store_write_exclusive(struct iceberg_store *store, const char *url, 
 
 int iceberg_store_replace(struct iceberg_store *store, const char *url, const struct strbuf *content,
                           struct connect_error *error) {
-    /* An object store never replaces an object. */
-    if (!store->settings->objects.directory)
-        return iceberg_store_delete(store, url, error) ?: iceberg_store_write(store, url, content, error);
+    struct object object = {.bytes = strbuf_str(content), .len = content->len, .replaces = true};
+    if (!store->settings->objects.directory) return put_object(store, url, object, error);
 
     char *new_url = xasprintf("%s-%016" PRIx64, url, clock_entropy());
     int err = iceberg_store_write(store, new_url, content, error);
@@ -326,7 +325,7 @@ int iceberg_store_delete(struct iceberg_store *store, const char *url, struct co
     struct object_store *objects = locate_file(store, url, &name, error);
     if (!objects) return OE_INVALID;
     if (store->task->is_stopping) return OE_CLOSED;
-    return finish_call(store, object_store_delete(objects, name, &store->why), error);
+    return finish_call(store, object_store_delete_unless_locked(objects, name, &store->why), error);
 }
 
 struct listing {
@@ -356,6 +355,14 @@ int iceberg_store_list(struct iceberg_store *store, const char *folder, const ch
     }
     free(url);
     return err;
+}
+
+int64_t iceberg_store_now_ms(struct iceberg_store *store) {
+    int64_t now_ms = clock_wall_ms(), stores_ms;
+    vec_each (root, &store->roots) {
+        if (object_store_now((*root)->target.store, &stores_ms) && stores_ms < now_ms) now_ms = stores_ms;
+    }
+    return now_ms;
 }
 
 int iceberg_store_clean(struct iceberg_store *store, int64_t before_ms, struct connect_error *error) {

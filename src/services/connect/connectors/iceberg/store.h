@@ -35,7 +35,8 @@ int iceberg_store_write(struct iceberg_store *store, const char *url, const stru
 /* For a name that writers compete for: it never falls back to a put without a condition. */
 int iceberg_store_write_exclusive(struct iceberg_store *store, const char *url, const struct strbuf *content,
                                   struct connect_error *error);
-/* For a small file that has new content now and then. In a bucket, it is missing for a moment. */
+/* For a small file that has new content now and then. Readers get the old or the new one. OE_EXISTS: the
+ * bucket has locked the old one. */
 int iceberg_store_replace(struct iceberg_store *store, const char *url, const struct strbuf *content,
                           struct connect_error *error);
 /* These read and write local files of any size. */
@@ -43,12 +44,15 @@ int iceberg_store_download(struct iceberg_store *store, const char *url, int64_t
                            struct connect_error *error);
 int iceberg_store_upload(struct iceberg_store *store, const char *url, const char *path, int64_t *bytes,
                          struct connect_error *error);
+/* OE_EXISTS: the bucket has locked the file. */
 int iceberg_store_delete(struct iceberg_store *store, const char *url, struct connect_error *error);
 
 /* Visits what lies directly in the folder, and has a name that begins with the prefix. An entry's name is
  * relative to the folder. The visitor returns 0. */
 int iceberg_store_list(struct iceberg_store *store, const char *folder, const char *prefix,
                        object_visitor *visit, void *arg, struct connect_error *error);
+/* The time to compare with those of files: this machine's, or the bucket's if that is earlier. */
+int64_t iceberg_store_now_ms(struct iceberg_store *store);
 /* Removes the unfinished files that killed writers have left before that time, in ms since 1970. */
 int iceberg_store_clean(struct iceberg_store *store, int64_t before_ms, struct connect_error *error);
 

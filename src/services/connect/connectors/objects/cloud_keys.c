@@ -91,6 +91,30 @@ static int admit_machine(const struct cloud_settings *settings, struct kstr pref
         names->secrets);
 }
 
+/* ---- a connector's own account ---- */
+
+/* No connector chooses this name, so its addresses need not be pinned. If it cannot be resolved now, only a
+ * rule for the name itself admits it. */
+static int admit_token_service(const struct cloud_account *account, const struct connect_guards *guards,
+                               struct connect_error *error) {
+    const char *url = cloud_token_url(account);
+    if (!url) return 0;
+
+    struct connect_addresses addresses;
+    int port, err = 0;
+    char *host = url_host(url, &port);
+    bool is_allowed = allowed_hosts_may_look_up(&guards->hosts, host, port) ||
+                      (allowed_hosts_may_allow(&guards->hosts, host, port) &&
+                       !connect_guard_host(guards, host, port, &addresses, error));
+    if (!is_allowed)
+        err = connect_fail(error, OE_INVALID,
+                           "The key is exchanged for tokens at %s, which is not allowed: add it to "
+                           "ottla.connect.allowed.hosts in the server's configuration.",
+                           host);
+    free(host);
+    return err;
+}
+
 /* ---- calls ---- */
 
 int cloud_keys_admit(const struct cloud_settings *settings, struct kstr prefix,
@@ -106,8 +130,8 @@ int cloud_keys_admit(const struct cloud_settings *settings, struct kstr prefix,
 
     enum account_field faulty;
     const char *problem = cloud_account_set(account, settings->cloud, settings->texts, &faulty);
-    if (!problem) return 0;
-    *key = names->fields[faulty];
+    *key = names->fields[problem ? faulty : ACCOUNT_KEY];
+    if (!problem) return admit_token_service(account, guards, error);
     return connect_fail(error, OE_INVALID, "%s: %s.", *key, problem);
 }
 

@@ -88,7 +88,13 @@ static void write_hint(struct built_in_catalog *catalog, const char *version, bo
     struct connect_error error;
     bool is_right = may_be_right && !iceberg_store_read(catalog->store, url, &found, &error) &&
                     !strcmp(strbuf_str(&found), strbuf_str(&wanted));
-    if (!is_right && iceberg_store_replace(catalog->store, url, &wanted, &error) == OE_INVALID)
+    int err = is_right ? 0 : iceberg_store_replace(catalog->store, url, &wanted, &error);
+    if (err == OE_EXISTS)
+        catalog->task->warn(catalog->task,
+                            "Readers without a catalog may see an old version of a table: the bucket locks "
+                            "%s against changes. Let them read through the catalog.",
+                            url);
+    else if (err == OE_INVALID)
         catalog->task->warn(catalog->task,
                             "Readers without a catalog may see an old version of a table: the sink cannot "
                             "replace %s. Check its rights in the store.",
@@ -186,7 +192,7 @@ out:
     return catalog->has_probed ? 0 : err;
 }
 
-/* A failure leaves them for the next commit. */
+/* A failure or a lock leaves them for a later commit. */
 static void delete_old_versions(struct built_in_catalog *catalog, const struct versions *versions) {
     struct connect_error error;
     int err = 0;

@@ -95,7 +95,9 @@ int iceberg_garbage_delete(struct iceberg_garbage *garbage, struct connect_error
     iceberg_position_free(&position);
 
     const char *url;
-    for (size_t at = 0; !err && (url = hashmap_next_value(&garbage->files, &at));)
+    for (size_t at = 0; !err && (url = hashmap_next_value(&garbage->files, &at));) {
         err = iceberg_store_delete(garbage->table->store, url, error);
+        if (err == OE_EXISTS) err = 0; /* it goes as an orphan when its lock has ended */
+    }
     return err;
 }

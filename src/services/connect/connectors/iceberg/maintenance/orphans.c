@@ -1,6 +1,5 @@
 /* An orphan is a file of the sink's that no snapshot reaches. A commit that fails or is killed leaves some,
  * and so does an expiry that is killed. */
-#include "base/io/clock.h"
 #include "base/mem.h"
 #include "services/connect/connectors/iceberg/maintenance/garbage.h"
 #include "services/connect/connectors/iceberg/maintenance/maintenance.h"
@@ -49,9 +48,9 @@ static int spare_snapshots(struct search *search, struct connect_error *error) {
 
 /* A long history would take too long to read. Then only files that are much older than the snapshots which
  * stay unread count, since those cannot have added them. */
-static struct search plan_search(const struct iceberg_metadata *metadata) {
+static struct search plan_search(const struct iceberg_metadata *metadata, int64_t now_ms) {
     bool reads_all = metadata->snapshots_n <= SNAPSHOTS_READ_MAX;
-    int64_t oldest_ms = clock_wall_ms();
+    int64_t oldest_ms = now_ms;
     for (int i = 0; !reads_all && i < metadata->snapshots_n; i++) {
         const struct iceberg_snapshot *snapshot = &metadata->snapshots[i];
         if (snapshot->time_ms < oldest_ms && iceberg_snapshot_extends_parent(metadata, snapshot))
@@ -69,7 +68,7 @@ static bool may_hide_snapshots(const struct iceberg_metadata *metadata) {
 }
 
 int iceberg_delete_orphans(struct iceberg_table *table, struct connect_error *error) {
-    struct search search = plan_search(table->metadata);
+    struct search search = plan_search(table->metadata, iceberg_store_now_ms(table->store));
     iceberg_garbage_init(&search.garbage, table);
 
     /* The table is loaded after the lists, so that it has every commit of a file in them. */
