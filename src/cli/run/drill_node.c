@@ -53,6 +53,7 @@ static struct config *configure(const struct drill_node *node, const char *passw
         "socket.request.max.bytes=1073741824",
         "auto.create.topics.enable=false",
         "offsets.topic.num.partitions=1",
+        "offset.metadata.max.bytes=32767", /* the source may have raised its limit */
         "transaction.state.log.num.partitions=1",
         "share.coordinator.state.topic.num.partitions=1",
     };

@@ -252,6 +252,22 @@ int service_cluster_check_store(struct service_cluster *cluster) {
     return 0;
 }
 
+/* The topic takes no batch above its max.message.bytes, and a source may have an offset for each of its
+ * files. */
+static int16_t append_in_batches(struct admin *admin, const struct leader *leader,
+                                 const struct producer_records *records) {
+    int16_t code = 0;
+    for (int first = 0, end = 0; !code && first < records->n; first = end) {
+        size_t bytes = producer_record_bytes(&records->at[end++]);
+        while (end < records->n &&
+               (bytes += producer_record_bytes(&records->at[end])) <= PRODUCER_BATCH_BYTES)
+            end++;
+        code = state_append(admin, leader,
+                            &(struct producer_records){.at = records->at + first, .n = end - first});
+    }
+    return code;
+}
+
 static int16_t append_by_partition(struct service_cluster *cluster, struct state_table *table,
                                    const struct state_batch *batch) {
     int16_t code = state_table_lock(table, &cluster->admin, 0, &cluster->problem);
@@ -265,7 +281,7 @@ static int16_t append_by_partition(struct service_cluster *cluster, struct state
                                                                  table->reader.leaders.n) == partition)
             vec_push(&records, *record);
 
-        if (records.n) code = state_append(&cluster->admin, &table->reader.leaders.at[partition], &records);
+        code = append_in_batches(&cluster->admin, &table->reader.leaders.at[partition], &records);
         vec_free(&records);
     }
     return code ? state_fail(&cluster->problem, &cluster->admin, code, "write to", table->topic.name) : 0;

@@ -12,17 +12,17 @@
 #include "client/service_copy/positions.h"
 
 #include "api/list_groups.h"
-#include "api/offset_commit.h"
 #include "base/io/clock.h"
 #include "base/sort.h"
+#include "client/admin/groups/batch.h"
+#include "client/admin/groups/commit.h"
 #include "client/admin/groups/coordinators.h"
-#include "client/admin/groups/reset.h"
 #include "client/admin/groups/shares.h"
 #include "client/service_copy/secrets.h"
 #include "kafka/security/own_names.h"
 #include "kafka/wire/kerr.h"
 
-enum { PAUSE_MS = 20, MARKERS_MS = 2000, COMMIT_BY_NAME = 9 };
+enum { PAUSE_MS = 20, MARKERS_MS = 2000 };
 
 static bool is_source(const struct service_copy *service) {
     return service->kind == SERVICE_CONNECTOR && !service->is_sink;
@@ -187,9 +187,11 @@ int positions_read(struct service_cluster *cluster, struct service_list *service
 /* ---- share groups ---- */
 
 static int read_share_group(struct service_cluster *cluster, struct service_list *services,
-                            const char *name) {
-    struct group_view group = {.name = kstr_of(name)};
-    if (share_ask_positions(&cluster->admin, &group)) {
+                            const struct batched_group *batched) {
+    const char *name = admin_cstr(&cluster->admin, batched->listed->group_id);
+    bool is_read = batched->is_answered && !batched->view.start_error;
+    struct group_view group = is_read ? batched->view : (struct group_view){.name = kstr_of(name)};
+    if (!is_read && share_ask_positions(&cluster->admin, &group)) {
         if (!cluster->is_group_refused) return ADMIN_FAILED;
 
         services_add_missing(
@@ -231,12 +233,22 @@ int shares_read(struct service_cluster *cluster, struct service_list *services) 
                                                  : group_ask_list(&cluster->admin, &listed, &n);
     if (status) return ADMIN_FAILED;
 
+    int32_t shares_n = 0;
     for (int32_t i = 0; i < n; i++) {
         const char *name = admin_cstr(&cluster->admin, listed[i].group_id);
-        if (!kstr_is(listed[i].protocol_type, "share") || !kstr_is(listed[i].group_id, name)) continue;
-        if (read_share_group(cluster, services, name)) return ADMIN_FAILED;
+        if (kstr_is(listed[i].protocol_type, "share") && kstr_is(listed[i].group_id, name))
+            listed[shares_n++] = listed[i];
     }
-    return 0;
+
+    for (int32_t first = 0; !status && first < shares_n; first += GROUP_BATCH_MAX) {
+        struct group_batch batch;
+        int32_t count = shares_n - first < GROUP_BATCH_MAX ? shares_n - first : GROUP_BATCH_MAX;
+        group_batch_ask(&batch, &cluster->admin, listed + first, count, GROUP_POSITIONS);
+        for (int32_t i = 0; !status && i < count; i++)
+            status = read_share_group(cluster, services, &batch.groups[i]);
+        group_batch_free(&batch);
+    }
+    return status;
 }
 
 /* ---- writing ---- */
@@ -266,7 +278,6 @@ static int write_source_offsets(struct service_cluster *cluster, struct service_
 
 static int send_commits(struct service_cluster *cluster, const struct group_view *group) {
     struct offset_commit_request request;
-    struct offset_commit_response response;
     offset_commit_request_init(&request);
     request.group_id = group->name;
     request.topics = service_cluster_alloc(cluster, group->partitions_n, sizeof *request.topics);
@@ -284,17 +295,9 @@ static int send_commits(struct service_cluster *cluster, const struct group_view
 
     /* A sink that has just been stopped takes a moment to leave, and workers join its group now and then. */
     for (int64_t until_ms = clock_mono_ms() + cluster->max_wait_ms;; clock_sleep_ms(PAUSE_MS)) {
-        if (admin_call(&cluster->admin, &(struct client_call){.key = API_OFFSET_COMMIT,
-                                                              .at_most = COMMIT_BY_NAME,
-                                                              .target = CLIENT_GROUP,
-                                                              .name = group->name.s,
-                                                              .request = &request,
-                                                              .response = &response,
-                                                              .arena = &cluster->admin.arena,
-                                                              .error = group_commit_error}))
-            return ADMIN_FAILED;
+        int16_t code;
+        if (group_send_commits(&cluster->admin, &request, &code)) return ADMIN_FAILED;
 
-        int16_t code = group_commit_error(&response);
         bool has_members = code == KERR_UNKNOWN_MEMBER_ID || code == KERR_REBALANCE_IN_PROGRESS;
         if (has_members && clock_mono_ms() < until_ms) continue;
         if (has_members) return admin_fail(&cluster->admin, "the group '%s' has members here", group->name.s);

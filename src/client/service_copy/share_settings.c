@@ -17,46 +17,74 @@
 #define COPIES_RECORDS "errors.deadletterqueue.copy.record.enable"
 
 enum { SET_ON_GROUP = 8 }; /* ConfigEntry.ConfigSource */
+enum { GROUPS_PER_REQUEST = 200 };
 
-/* Returns a status. *code gets the group's error. */
-static int ask_settings(struct service_cluster *cluster, struct service_list *services, const char *group,
-                        struct service_pairs *out, int16_t *code) {
-    struct describe_configs_response response;
-    bool was_probing = client_set_probing(cluster->admin.client, true);
-    int status =
-        config_ask(&cluster->admin, CONFIG_GROUP, (struct kstr[]){kstr_of(group)}, 1, false, &response);
-    client_set_probing(cluster->admin.client, was_probing);
-    if (status) return status;
+struct group_settings {
+    const char *group;
+    struct service_pairs pairs;
+    int16_t code; /* the group's error */
+};
 
-    *code = response.results_n == 1 ? response.results->error_code : KERR_UNKNOWN_SERVER_ERROR;
-    for (int32_t i = 0; !*code && i < response.results->configs_n; i++) {
-        const typeof(*response.results->configs) *config = &response.results->configs[i];
+static void keep_settings(struct service_list *services,
+                          const struct describe_configs_response_describe_configs_result *result,
+                          struct group_settings *settings) {
+    settings->code = result ? result->error_code : KERR_UNKNOWN_SERVER_ERROR;
+    for (int32_t i = 0; !settings->code && i < result->configs_n; i++) {
+        const typeof(*result->configs) *config = &result->configs[i];
         if (config->config_source == SET_ON_GROUP && config->value.len >= 0)
-            services_append(services, out,
+            services_append(services, &settings->pairs,
                             (struct service_pair){services_keep(services, config->name),
                                                   services_keep(services, config->value)});
     }
-    sort_by(out->at, out->n, name);
+    sort_by(settings->pairs.at, settings->pairs.n, name);
+}
+
+/* With one request. Returns a status. */
+static int ask_settings(struct service_cluster *cluster, struct service_list *services,
+                        struct group_settings *groups, int n) {
+    ASSERT(n <= GROUPS_PER_REQUEST);
+    struct kstr names[GROUPS_PER_REQUEST];
+    for (int i = 0; i < n; i++) names[i] = kstr_of(groups[i].group);
+
+    struct describe_configs_response response;
+    bool was_probing = client_set_probing(cluster->admin.client, true);
+    int status = config_ask(&cluster->admin, CONFIG_GROUP, names, n, false, &response);
+    client_set_probing(cluster->admin.client, was_probing);
+    if (status) return status;
+
+    sort_by(response.results, response.results_n, resource_name);
+    for (int i = 0; i < n; i++)
+        keep_settings(services, sorted_find(response.results, response.results_n, resource_name, names[i]),
+                      &groups[i]);
     return 0;
 }
 
 int share_settings_read(struct service_cluster *cluster, struct service_list *services) {
-    const char *group = NULL, *unread = NULL;
-    struct service_pairs settings = {0};
-
+    /* The positions of one group are adjacent. */
+    struct group_settings *groups = service_cluster_alloc(cluster, services->n, sizeof *groups);
+    int n = 0;
     service_each(share, services) {
         if (share->kind != SERVICE_SHARE) continue;
 
-        if (!group || strcmp(group, service_group(services, share)) != 0) {
-            int16_t code;
-            group = service_group(services, share);
-            settings = (struct service_pairs){0};
-            if (ask_settings(cluster, services, group, &settings, &code)) return ADMIN_FAILED;
-            if (code && code != KERR_GROUP_AUTHORIZATION_FAILED)
-                return admin_reject(&cluster->admin, group, code, KSTR_NULL);
-            if (code && !unread) unread = group;
-        }
-        share->settings = settings;
+        const char *group = service_group(services, share);
+        if (!n || strcmp(groups[n - 1].group, group) != 0) groups[n++] = (struct group_settings){group};
+    }
+
+    for (int first = 0; first < n; first += GROUPS_PER_REQUEST) {
+        int count = n - first < GROUPS_PER_REQUEST ? n - first : GROUPS_PER_REQUEST;
+        if (ask_settings(cluster, services, groups + first, count)) return ADMIN_FAILED;
+    }
+
+    const char *unread = NULL;
+    const struct group_settings *settings = groups;
+    service_each(share, services) {
+        if (share->kind != SERVICE_SHARE) continue;
+
+        if (strcmp(settings->group, service_group(services, share)) != 0) settings++;
+        if (settings->code && settings->code != KERR_GROUP_AUTHORIZATION_FAILED)
+            return admin_reject(&cluster->admin, settings->group, settings->code, KSTR_NULL);
+        if (settings->code && !unread) unread = settings->group;
+        share->settings = settings->pairs;
     }
 
     if (unread)
@@ -116,11 +144,12 @@ int share_settings_write(struct service_cluster *cluster, struct service_list *s
     if (!share->settings.n) return 0;
 
     const char *group = service_group(services, share), *obstacle = NULL;
-    struct service_copy own = {0};
-    int16_t code;
-    if (ask_settings(cluster, services, group, &own.settings, &code)) return ADMIN_FAILED;
-    if (code) obstacle = admin_code_text(code);
-    if (!code && find_other_topic(cluster, services, group, &obstacle)) return ADMIN_FAILED;
+    struct group_settings present = {group};
+    if (ask_settings(cluster, services, &present, 1)) return ADMIN_FAILED;
+
+    struct service_copy own = {.settings = present.pairs};
+    if (present.code) obstacle = admin_code_text(present.code);
+    if (!present.code && find_other_topic(cluster, services, group, &obstacle)) return ADMIN_FAILED;
 
     service_each(setting, &share->settings) {
         const char *value = service_setting(&own, setting->name);

@@ -173,7 +173,7 @@ static void ask_committed(const struct group_run *run) {
     }
 }
 
-static void ask_share_starts(const struct group_run *run) {
+static void ask_share_starts(const struct group_run *run, bool wants_beginnings) {
     struct describe_share_group_offsets_request request = {.groups_n = run->n};
     struct describe_share_group_offsets_response response;
     request.groups = arena_calloc(&run->admin->arena, (size_t)run->n, sizeof *request.groups);
@@ -187,16 +187,19 @@ static void ask_share_starts(const struct group_run *run) {
         struct batched_group *group =
             find_answered(run, response.groups[i].group_id, response.groups[i].error_code);
         if (group)
-            group->is_answered = !share_keep_starts(run->admin, &group->view, false, &response.groups[i]);
+            group->is_answered =
+                !share_keep_starts(run->admin, &group->view, wants_beginnings, &response.groups[i]);
     }
 }
 
 static void ask_offsets(const struct group_run *run, void *context) {
     if (has_type(run, "share"))
-        ask_share_starts(run);
+        ask_share_starts(run, false);
     else
         ask_committed(run);
 }
+
+static void ask_positions(const struct group_run *run, void *context) { ask_share_starts(run, true); }
 
 /* ---- ends ---- */
 
@@ -257,6 +260,7 @@ void group_batch_ask(struct group_batch *batch, const struct admin *a, const lis
     find_coordinators(batch);
     if (facts & GROUP_MEMBERS) group_batch_ask_runs(batch, ask_members, NULL);
     if (facts & GROUP_OFFSETS) group_batch_ask_runs(batch, ask_offsets, NULL);
+    if (facts & GROUP_POSITIONS) group_batch_ask_runs(batch, ask_positions, NULL);
     if (facts & GROUP_ENDS) group_batch_ask_ends(batch);
 }
 

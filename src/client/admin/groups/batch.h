@@ -15,9 +15,10 @@
 enum { GROUP_BATCH_MAX = 500 };
 
 enum group_fact {
-    GROUP_MEMBERS = 1, /* as group_ask */
-    GROUP_OFFSETS = 2, /* as group_ask_committed, or share_ask_starts for a share group */
-    GROUP_ENDS = 4,    /* as group_ask_ends */
+    GROUP_MEMBERS = 1,   /* as group_ask */
+    GROUP_OFFSETS = 2,   /* as group_ask_committed, or share_ask_starts for a share group */
+    GROUP_ENDS = 4,      /* as group_ask_ends */
+    GROUP_POSITIONS = 8, /* as share_ask_positions; only for a batch of share groups */
 };
 
 /* Moves the groups that have members to the front. Both parts stay sorted by name. */

@@ -1,10 +1,8 @@
 #include "client/admin/groups/reset.h"
 
-#include "api/offset_commit.h"
+#include "client/admin/groups/commit.h"
 #include "base/err.h"
 #include "kafka/wire/kerr.h"
-
-enum { OFFSET_COMMIT_BY_NAME = 9 };
 
 /* ---- the plan ---- */
 
@@ -79,11 +77,6 @@ int reset_plan(struct admin *a, const struct group_view *g, struct group_reset *
 
 /* ---- the change ---- */
 
-static int16_t commit_code(const void *response) {
-    const struct offset_commit_response *r = response;
-    return r->topics_n > 0 && r->topics[0].partitions_n > 0 ? r->topics[0].partitions[0].error_code : 0;
-}
-
 static int fill_commit(struct admin *a, const struct group_view *g, const int64_t *offsets,
                        struct offset_commit_request *q) {
     offset_commit_request_init(q);
@@ -109,21 +102,9 @@ static int fill_commit(struct admin *a, const struct group_view *g, const int64_
 
 int group_commit(struct admin *a, const struct group_view *g, const int64_t *to, int16_t *code) {
     struct offset_commit_request q;
-    struct offset_commit_response r;
     *code = 0;
     if (fill_commit(a, g, to, &q)) return admin_fail(a, "too many partitions");
-    int status = admin_call(a, &(struct client_call){.key = API_OFFSET_COMMIT,
-                                                     .at_most = OFFSET_COMMIT_BY_NAME,
-                                                     .target = CLIENT_GROUP,
-                                                     .name = g->name.s,
-                                                     .request = &q,
-                                                     .response = &r,
-                                                     .arena = &a->arena,
-                                                     .error = commit_code});
-    for (int32_t t = 0; !status && t < r.topics_n; t++)
-        for (int32_t i = 0; i < r.topics[t].partitions_n; i++)
-            if (!*code) *code = r.topics[t].partitions[i].error_code;
-    return status;
+    return group_send_commits(a, &q, code);
 }
 
 int reset_execute(struct admin *a, const struct group_view *g, const struct group_reset *p) {

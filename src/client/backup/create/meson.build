@@ -1,3 +1,3 @@
 sources += files(
-  'copy.c', 'create.c', 'ends.c', 'inherit.c', 'offline.c', 'replay.c', 'save.c', 'survey.c', 'unseen.c',
+  'commits.c', 'copy.c', 'create.c', 'ends.c', 'inherit.c', 'offline.c', 'replay.c', 'save.c', 'survey.c', 'unseen.c',
 )

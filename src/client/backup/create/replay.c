@@ -107,7 +107,7 @@ static void set_commit(struct point_group *group, struct point_commit commit) {
     int after_topic = group->commits.n;
     for (int i = 0; i < group->commits.n; i++) {
         struct point_commit *known = &group->commits.at[i];
-        if (strcmp(known->topic, commit.topic) != 0) continue;
+        if (known->topic != commit.topic) continue; /* both are the names of the point's topics */
 
         after_topic = i + 1;
         if (known->partition != commit.partition) continue;

@@ -7,7 +7,6 @@
 #include "api/describe_acls.h"
 #include "api/describe_client_quotas.h"
 #include "api/list_groups.h"
-#include "api/offset_fetch.h"
 #include "base/io/clock.h"
 #include "base/java/regex.h"
 #include "base/mem.h"
@@ -17,6 +16,7 @@
 #include "client/admin/damage.h"
 #include "client/admin/groups/coordinators.h"
 #include "client/admin/read_only.h"
+#include "client/backup/create/commits.h"
 #include "client/backup/create/ends.h"
 #include "client/backup/create/offline.h"
 #include "client/backup/omissions.h"
@@ -28,7 +28,7 @@
 #include "kafka/security/own_names.h"
 #include "kafka/wire/kerr.h"
 
-enum { TOPICS_PER_REQUEST = 200, OFFSET_FETCH_ONE_GROUP = 7, SOURCE_TOPIC = 1 };
+enum { TOPICS_PER_REQUEST = 200, SOURCE_TOPIC = 1 };
 
 bool backup_selects(const struct backup_selection *selection, const char *topic) {
     if (!strncmp(topic, "__", 2) || point_names_have(&selection->offline, topic)) return false;
@@ -311,54 +311,6 @@ static int note_starts(struct backup *backup, struct point *point, struct leader
 
 /* ---- groups ---- */
 
-static int16_t offset_fetch_error(const void *response) {
-    return ((const struct offset_fetch_response *)response)->error_code;
-}
-
-static void note_commits(struct backup_worker *worker, void *arg, int index) {
-    struct point *point = arg;
-    struct point_group *group = &point->groups.at[index];
-    struct offset_fetch_request request;
-    struct offset_fetch_response response;
-    offset_fetch_request_init(&request);
-    request.group_id = kstr_of(group->name);
-    request.topics_n = -1;
-    if (admin_call(&worker->admin, &(struct client_call){.key = API_OFFSET_FETCH,
-                                                         .at_most = OFFSET_FETCH_ONE_GROUP,
-                                                         .target = CLIENT_GROUP,
-                                                         .name = group->name,
-                                                         .request = &request,
-                                                         .response = &response,
-                                                         .arena = &worker->admin.arena,
-                                                         .error = offset_fetch_error}))
-        return;
-
-    /* A group that has been deleted meanwhile has no commits. */
-    int16_t code = response.error_code == KERR_GROUP_ID_NOT_FOUND ? 0 : response.error_code;
-    for (int i = 0; i < response.topics_n && !code; i++) {
-        const struct point_topic *topic =
-            point_find_topic(point, admin_cstr(&worker->admin, response.topics[i].name));
-        for (int k = 0; topic && k < response.topics[i].partitions_n && !code; k++) {
-            typeof(response.topics->partitions) found = &response.topics[i].partitions[k];
-            bool is_saved = found->partition_index >= 0 && found->partition_index < topic->partitions.n;
-            code = found->error_code;
-            if (code || !is_saved || found->committed_offset < 0) continue;
-
-            mutex_lock(&worker->backup->lock);
-            struct kstr metadata = {point_keep(point, found->metadata), found->metadata.len};
-            mutex_unlock(&worker->backup->lock);
-            vec_push(&group->commits,
-                     (struct point_commit){topic->name, found->partition_index, found->committed_leader_epoch,
-                                           found->committed_offset, metadata});
-        }
-    }
-
-    if (code)
-        backup_fail_with(worker->backup, code, "cannot read the commits of group '%s': %s (%s)", group->name,
-                         kerr_message(code), kerr_name(code));
-    worker->backup->done++;
-}
-
 /* Like that of topics, the list of groups silently lacks those that the user may not describe, unless it may
  * describe the cluster. */
 static int check_sees_all_groups(struct backup *backup, const struct backup_selection *selection) {
@@ -389,11 +341,13 @@ static int note_groups(struct backup *backup, const struct backup_selection *sel
             vec_push(&point->groups, (struct point_group){point_keep(point, name)});
     }
 
-    int status =
-        backup_run_tasks(backup, "reading groups", point->groups.n, note_commits, point, point->groups.n);
+    int status = commits_note(backup, point);
     int kept = 0;
     point_each (group, &point->groups) {
-        if (group->commits.n) point->groups.at[kept++] = *group;
+        if (group->commits.n)
+            point->groups.at[kept++] = *group;
+        else
+            vec_free(&group->commits);
     }
     point->groups.n = kept;
     return status;

@@ -13,7 +13,7 @@
 #include "client/admin/configs.h"
 #include "client/admin/groups/groups.h"
 #include "client/backup/restore/plan.h"
-#include "client/backup/restore/settings.h"
+#include "client/backup/restore/quotas.h"
 #include "client/fetch/log_view.h"
 #include "client/schemas/schema_store.h"
 #include "client/service_copy/read.h"
@@ -257,14 +257,6 @@ static int check_acls(const struct drill *drill) {
     return 0;
 }
 
-static void check_quota(struct backup_worker *worker, void *arg, int index) {
-    const struct point_quota *quota = &((const struct drill *)arg)->plan->point.quotas.at[index];
-    double value;
-    worker->backup->done++;
-    if (!settings_ask_quota(worker, quota, &value) || value != quota->value)
-        backup_fail(worker->backup, "a quota %s has not come back", quota->key);
-}
-
 /* ---- schemas and services ---- */
 
 static int64_t count_versions(const struct registry *registry) {
@@ -342,7 +334,7 @@ static int read_back(void *ctx, const struct plan *plan) {
     int64_t began_ms = clock_mono_ms();
 
     /* The point may have replaced the quota of the drill's address, so that is lifted again. */
-    int status = check_each(drill, check_quota, restored->quotas ? plan->point.quotas.n : 0);
+    int status = restored->quotas ? restore_quotas_verify(drill->backup, &plan->point) : 0;
     if (!status) status = lift_quotas(drill);
     if (!status) status = check_acls(drill);
     if (!status) status = check_each(drill, check_configs, plan->topics.n);

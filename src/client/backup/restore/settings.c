@@ -1,18 +1,20 @@
 #include "client/backup/restore/settings.h"
 
-#include "api/alter_client_quotas.h"
 #include "api/describe_causes.h"
-#include "api/describe_client_quotas.h"
 #include "api/list_groups.h"
-#include "api/offset_commit.h"
+#include "base/number.h"
 #include "base/sort.h"
+#include "client/admin/configs.h"
+#include "client/admin/groups/commit.h"
 #include "client/admin/groups/groups.h"
-#include "client/admin/groups/reset.h"
 #include "client/admin/send.h"
+#include "client/backup/restore/quotas.h"
 #include "kafka/security/own_names.h"
 #include "kafka/wire/kerr.h"
 
-enum { COMMIT_BY_NAME = 9 };
+#define METADATA_LIMIT "offset.metadata.max.bytes"
+
+enum { COMMIT_BY_NAME = 9, USUAL_METADATA_LIMIT = 4096 };
 
 /* Quotas belong to the cluster as a whole. */
 static bool restores_part(const struct plan *plan, enum backup_part part) {
@@ -51,11 +53,6 @@ static int check_groups(struct backup *backup, const struct plan *plan, int64_t 
     return 0;
 }
 
-static int16_t offset_commit_error(const void *answer) {
-    const struct offset_commit_response *response = answer;
-    return response->topics_n ? group_commit_error(response) : KERR_UNKNOWN_SERVER_ERROR;
-}
-
 /* The request is in the worker's arena. */
 static struct offset_commit_request make_commits(struct backup_worker *worker, const struct plan *plan,
                                                  const struct point_group *group) {
@@ -90,34 +87,49 @@ static struct offset_commit_request make_commits(struct backup_worker *worker, c
     return request;
 }
 
-/* ottla reports rights without refusing anything, so the restore does not look like a faulty client. False:
- * a right is missing, or the cluster does not say. */
-static bool is_known_to_be_allowed(struct admin *admin, const struct offset_commit_request *commit) {
-    for (int i = -1; i < commit->topics_n; i++) { /* the group comes first */
-        struct describe_causes_request request;
-        struct describe_causes_response response;
-        describe_causes_request_init(&request);
-        request.rights_on.resource_type = i < 0 ? ACL_GROUP : ACL_TOPIC;
-        request.rights_on.name = i < 0 ? commit->group_id : commit->topics[i].name;
+struct rights_check {
+    const struct plan *plan;
+    bool has_no_authorizer;
+    _Atomic bool *may_read; /* for each topic of the plan; false: not known yet */
+};
 
-        if (admin_send(admin, API_DESCRIBE_CAUSES, &request, &response) || response.authorized_operations < 0)
-            return false;
-        if (response.ownership == OWNERSHIP_NO_AUTHORIZER) return true;
-        if (!(response.authorized_operations & 1 << ACL_READ)) return false;
+/* ottla reports rights without refusing anything, so the restore does not look like a faulty client. False:
+ * the right is missing, or the cluster does not say. */
+static bool is_known_to_read(struct admin *admin, int8_t type, struct kstr name, bool *has_no_authorizer) {
+    struct describe_causes_request request;
+    struct describe_causes_response response;
+    describe_causes_request_init(&request);
+    request.rights_on.resource_type = type;
+    request.rights_on.name = name;
+    if (admin_send(admin, API_DESCRIBE_CAUSES, &request, &response) || response.authorized_operations < 0)
+        return false;
+
+    if (has_no_authorizer) *has_no_authorizer = response.ownership == OWNERSHIP_NO_AUTHORIZER;
+    return response.ownership == OWNERSHIP_NO_AUTHORIZER || response.authorized_operations & 1 << ACL_READ;
+}
+
+static bool is_known_to_be_allowed(struct admin *admin, const struct rights_check *check,
+                                   const struct point_group *group) {
+    if (check->has_no_authorizer) return true;
+    if (!is_known_to_read(admin, ACL_GROUP, kstr_of(group->name), NULL)) return false;
+
+    point_each (commit, &group->commits) {
+        const struct plan_topic *topic = plan_find_topic(check->plan, commit->topic);
+        if (!topic || check->may_read[topic - check->plan->topics.at]) continue;
+        if (!is_known_to_read(admin, ACL_TOPIC, kstr_of(topic->name), NULL)) return false;
+        check->may_read[topic - check->plan->topics.at] = true;
     }
     return true;
 }
 
 /* Any broker checks the rights before it finds that no topic has the partition -1. */
 static void check_commit_rights(struct backup_worker *worker, void *arg, int index) {
-    const struct plan *plan = arg;
-    const struct point_group *group = &plan->point.groups.at[index];
+    const struct rights_check *check = arg;
+    const struct point_group *group = &check->plan->point.groups.at[index];
     worker->backup->done++;
-    if (!restores_group(plan, group)) return;
+    if (!restores_group(check->plan, group) || is_known_to_be_allowed(&worker->admin, check, group)) return;
 
-    struct offset_commit_request request = make_commits(worker, plan, group);
-    if (is_known_to_be_allowed(&worker->admin, &request)) return;
-
+    struct offset_commit_request request = make_commits(worker, check->plan, group);
     struct offset_commit_response response;
     for (int i = 0; i < request.topics_n; i++) {
         request.topics[i].partitions_n = 1;
@@ -141,6 +153,57 @@ static void check_commit_rights(struct backup_worker *worker, void *arg, int ind
     }
 }
 
+static int check_rights(struct backup *backup, const struct plan *plan) {
+    int groups = plan->point.groups.n;
+    struct rights_check check = {plan};
+    BACKUP_ALLOC(&backup->main, check.may_read, plan->topics.n);
+    is_known_to_read(&backup->main.admin, ACL_GROUP, kstr_of(plan->point.groups.at->name),
+                     &check.has_no_authorizer);
+    return backup_run_tasks(backup, "checking rights", groups, check_commit_rights, &check, groups);
+}
+
+/* -1: the target does not say. */
+static int64_t ask_metadata_limit(struct admin *admin) {
+    const int32_t *brokers;
+    int brokers_n;
+    if (admin_try_nodes(admin, &brokers, &brokers_n) || !brokers_n) return -1;
+
+    struct describe_configs_response response;
+    struct kstr broker = kstr_of(arena_printf(&admin->arena, "%d", brokers[0]));
+    if (config_try(admin, CONFIG_BROKER, &broker, 1, false, &response) || response.results_n != 1) return -1;
+
+    int64_t limit = -1;
+    for (int32_t i = 0; i < response.results->configs_n; i++)
+        if (kstr_is(response.results->configs[i].name, METADATA_LIMIT))
+            number_parse(response.results->configs[i].value, 0, INT32_MAX, &limit);
+    return limit;
+}
+
+/* The target would refuse such an offset only after all records have been restored. Its limit counts Java's
+ * characters, of which a text has at least one for each of its own. */
+static int check_metadata_fits(struct backup *backup, const struct plan *plan) {
+    const struct point_group *largest = NULL;
+    int64_t most = USUAL_METADATA_LIMIT;
+    point_each (group, &plan->point.groups)
+        point_each (commit, &group->commits) {
+            int64_t characters = 0;
+            for (int32_t i = 0; i < commit->metadata.len; i++)
+                characters += (commit->metadata.s[i] & 0xc0) != 0x80;
+            if (characters <= most || !plan_find_topic(plan, commit->topic)) continue;
+
+            most = characters;
+            largest = group;
+        }
+
+    int64_t limit = largest ? ask_metadata_limit(&backup->main.admin) : -1;
+    if (limit < 0 || most <= limit) return 0;
+    return backup_fail(
+        backup,
+        "an offset of the group '%s' has %lld characters of metadata, but this cluster takes only "
+        "%lld: raise " METADATA_LIMIT " on its brokers, or add `--without groups`",
+        largest->name, (long long)most, (long long)limit);
+}
+
 static void commit_group(struct backup_worker *worker, void *arg, int index) {
     const struct plan *plan = arg;
     const struct point_group *group = &plan->point.groups.at[index];
@@ -148,111 +211,11 @@ static void commit_group(struct backup_worker *worker, void *arg, int index) {
     if (!restores_group(plan, group)) return;
 
     struct offset_commit_request request = make_commits(worker, plan, group);
-    struct offset_commit_response response;
-    if (admin_call(&worker->admin, &(struct client_call){.key = API_OFFSET_COMMIT,
-                                                         .at_most = COMMIT_BY_NAME,
-                                                         .target = CLIENT_GROUP,
-                                                         .name = group->name,
-                                                         .request = &request,
-                                                         .response = &response,
-                                                         .arena = &worker->admin.arena,
-                                                         .error = offset_commit_error}))
-        return;
-
-    int16_t code = offset_commit_error(&response);
-    if (code)
+    int16_t code;
+    if (!group_send_commits(&worker->admin, &request, &code) && code)
         backup_fail_with(worker->backup, code, "cannot commit for the group '%s': %s (%s)", group->name,
                          code == KERR_UNKNOWN_MEMBER_ID ? "it has members here" : kerr_message(code),
                          kerr_name(code));
-}
-
-/* ---- quotas ---- */
-
-bool settings_ask_quota(struct backup_worker *worker, const struct point_quota *quota, double *value) {
-    enum { MATCH_NAME, MATCH_DEFAULT };
-    struct describe_client_quotas_request request = {.components_n = quota->entity.n, .strict = true};
-    struct describe_client_quotas_response response;
-    BACKUP_ALLOC(worker, request.components, request.components_n);
-    for (int i = 0; i < request.components_n; i++) {
-        const struct point_config *entity = &quota->entity.at[i];
-        request.components[i].entity_type = kstr_of(entity->name);
-        request.components[i].match_type = entity->value ? MATCH_NAME : MATCH_DEFAULT;
-        request.components[i].match = kstr_of(entity->value);
-    }
-
-    if (admin_ask(&worker->admin, API_DESCRIBE_CLIENT_QUOTAS, &request, &response)) return false;
-    for (int32_t i = 0; response.entries_n == 1 && i < response.entries->values_n; i++) {
-        if (!kstr_is(response.entries->values[i].key, quota->key)) continue;
-        *value = response.entries->values[i].value;
-        return true;
-    }
-    return false;
-}
-
-static bool warn_if_target_has_own(struct backup_worker *worker, const struct point_quota *quota) {
-    double own;
-    if (!settings_ask_quota(worker, quota, &own) || own == quota->value) return false;
-
-    struct strbuf whose;
-    strbuf_init(&whose, BACKUP_LINE_MAX);
-    point_each (entity, &quota->entity) {
-        if (whose.len) strbuf_addf(&whose, " with ");
-        if (entity->value)
-            strbuf_addf(&whose, "%s '%s'", entity->name, entity->value);
-        else
-            strbuf_addf(&whose, "the default %s", entity->name);
-    }
-    backup_warn(
-        worker->backup,
-        "this cluster keeps its own %s=%.15g for %s; the backup has %.15g, which `ottla quota set` can set",
-        quota->key, own, strbuf_str(&whose), quota->value);
-    strbuf_free(&whose);
-    return true;
-}
-
-struct quota_change {
-    const struct point *point;
-    bool validate_only, replaces_own;
-    _Atomic int64_t accepted;
-};
-
-/* One request for each, since a request may name an entity only once. */
-static void set_quota(struct backup_worker *worker, void *arg, int index) {
-    struct quota_change *change = arg;
-    const struct point_quota *quota = &change->point->quotas.at[index];
-    struct alter_client_quotas_request request = {.entries_n = 1, .validate_only = change->validate_only};
-    struct alter_client_quotas_response response;
-    typeof(*request.entries->ops) op = {.key = kstr_of(quota->key), .value = quota->value};
-    typeof(*request.entries) entry = {.entity_n = quota->entity.n, .ops = &op, .ops_n = 1};
-    request.entries = &entry;
-
-    BACKUP_ALLOC(worker, entry.entity, entry.entity_n);
-    for (int i = 0; i < entry.entity_n; i++) {
-        entry.entity[i].entity_type = kstr_of(quota->entity.at[i].name);
-        entry.entity[i].entity_name = kstr_of(quota->entity.at[i].value);
-    }
-
-    worker->backup->done++;
-    if (!change->replaces_own && warn_if_target_has_own(worker, quota)) return;
-
-    change->accepted++;
-    if (admin_ask(&worker->admin, API_ALTER_CLIENT_QUOTAS, &request, &response)) return;
-    if (response.entries_n != 1)
-        backup_fail(worker->backup, "the cluster did not accept the quota %s", quota->key);
-    else if (response.entries->error_code)
-        backup_fail(
-            worker->backup, "cannot restore the quota %s: %s; `--without quotas` leaves them out", quota->key,
-            admin_error_text(&worker->admin, response.entries->error_code, response.entries->error_message));
-}
-
-/* `accepted` may be NULL. */
-static int set_quotas(struct backup *backup, const struct plan *plan, bool validate_only, int64_t *accepted) {
-    /* A drill's node has only the quotas that the drill has set for itself. */
-    struct quota_change change = {&plan->point, validate_only, .replaces_own = plan->options->observer};
-    int count = restores_part(plan, BACKUP_QUOTAS) ? plan->point.quotas.n : 0;
-    int status = backup_run_tasks(backup, "quotas", count, set_quota, &change, count);
-    if (accepted) *accepted = change.accepted;
-    return status;
 }
 
 /* ---- all ---- */
@@ -262,15 +225,15 @@ int settings_check(struct backup *backup, const struct plan *plan, struct backup
 
     int status =
         restores_part(plan, BACKUP_GROUPS) ? check_groups(backup, plan, &restored->totals.groups) : 0;
-    int groups = plan->point.groups.n;
-    if (!status)
-        status =
-            backup_run_tasks(backup, "checking rights", groups, check_commit_rights, (void *)plan, groups);
-    return status ? status : set_quotas(backup, plan, true, &restored->quotas);
+    if (!status && restored->totals.groups)
+        status = check_rights(backup, plan) ?: check_metadata_fits(backup, plan);
+    if (status || !restores_part(plan, BACKUP_QUOTAS)) return status;
+    return restore_quotas(backup, plan, true, &restored->quotas);
 }
 
 int settings_restore(struct backup *backup, const struct plan *plan) {
     int groups = plan->point.groups.n;
     int status = backup_run_tasks(backup, "committing", groups, commit_group, (void *)plan, groups);
-    return status ? status : set_quotas(backup, plan, false, NULL);
+    if (status || !restores_part(plan, BACKUP_QUOTAS)) return status;
+    return restore_quotas(backup, plan, false, &(int64_t){0});
 }

@@ -10,7 +10,4 @@ int settings_check(struct backup *backup, const struct plan *plan, struct backup
 /* The topics exist. */
 int settings_restore(struct backup *backup, const struct plan *plan);
 
-/* Asks the target for its value of the quota. False: it has none, or the backup has failed. Any worker. */
-bool settings_ask_quota(struct backup_worker *worker, const struct point_quota *quota, double *value);
-
 #endif
