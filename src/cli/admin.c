@@ -1,15 +1,21 @@
 #include "cli/admin.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/io/ahead.h"
+#include "base/io/clock_correction.h"
+#include "base/time/parse.h"
 #include "cli/client_config.h"
 #include "cli/login.h"
 #include "cli/outside.h"
+#include "client/admin/clock.h"
 #include "client/admin/why.h"
+#include "client/cluster_clock.h"
 #include "client/security.h"
+#include "client/text/words.h"
 #include "kafka/wire/kerr.h"
 #include "cli/names.h"
 #include "cli/setting_names.h"
@@ -133,7 +139,8 @@ int admin_begin(struct cli *c, struct admin *a) {
                                .client_id = client_id ? client_id : "ottla-cli",
                                .timeout_ms = a->timeout_ms,
                                .max_response = RESPONSE_MAX,
-                               .security = a->security};
+                               .security = a->security,
+                               .follows_clock = true};
     if (client_create(&o, &a->client))
         return cli_wrong_usage("--bootstrap-server: %s", client_why(a->client));
     client_set_probing(a->client, true);
@@ -146,7 +153,33 @@ int admin_connect(struct cli *c, struct admin *a) {
     return status ? status : admin_done(a, client_nodes(a->client, &brokers, &brokers_n));
 }
 
+int admin_ask_time(struct cli *c) {
+    struct admin a;
+    int status = admin_begin(c, &a);
+    if (!status) status = admin_learn_time(&a);
+
+    admin_end(&a);
+    return status;
+}
+
+int admin_ask_time_for(struct cli *c, const char *option) {
+    return cli_has(c, option) && time_is_age(cli_get(c, option)) ? admin_ask_time(c) : 0;
+}
+
+static void warn_of_wrong_clock(void) {
+    static atomic_bool has_warned;
+    int64_t behind_ms = clock_correction_ms();
+    if (llabs(behind_ms) <= CLUSTER_CLOCK_TOLERATED_MS || atomic_exchange(&has_warned, true)) return;
+
+    char difference[DURATION_TEXT];
+    fprintf(
+        stderr,
+        "ottla: warning: this machine's clock is %s %s the cluster's, so the command goes by the cluster's\n",
+        format_duration(difference, llabs(behind_ms)), behind_ms > 0 ? "behind" : "ahead of");
+}
+
 void admin_end(struct admin *a) {
+    warn_of_wrong_clock();
     client_destroy(a->client);
     client_security_free(a->security);
     arena_free(&a->arena);

@@ -18,6 +18,12 @@ bool admin_has_bootstrap(const struct cli *c);
 int admin_begin(struct cli *c, struct admin *a);
 /* The same, and connects. For commands that begin with questions whose failure they ignore. */
 int admin_connect(struct cli *c, struct admin *a);
+/* Before a command turns an age into a time: asks the cluster for its time (client/admin/clock.h), on a
+ * connection of its own. Returns 0, or an exit status after one line. The second does so only if the option's
+ * value is an age. */
+int admin_ask_time(struct cli *c);
+int admin_ask_time_for(struct cli *c, const char *option);
+/* Also warns, once, if this machine's clock has turned out to be wrong. */
 void admin_end(struct admin *a);
 /* Runs the command's `with_admin` between the two. A command that checks its arguments before it logs in
  * calls them itself. */

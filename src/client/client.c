@@ -24,6 +24,7 @@
 #include "base/mem.h"
 #include "base/sort.h"
 #include "client/fail_fast.h"
+#include "client/cluster_clock.h"
 #include "client/known_brokers.h"
 #include "client/node_access.h"
 #include "client/relay.h"
@@ -134,6 +135,11 @@ static int parse_bootstrap(struct client *c, const char *list) {
     return c->bootstrap_n ? 0 : wrong_bootstrap(c, list, 0);
 }
 
+static void init_connection(const struct client *c, struct client_connection *connection) {
+    client_connection_init(connection, c->client_id, c->options.max_response, c->options.security);
+    connection->follows_clock = c->options.follows_clock;
+}
+
 int client_create(const struct client_options *o, struct client **out) {
     struct client *c = xcalloc(1, sizeof *c);
     c->options = *o;
@@ -142,7 +148,8 @@ int client_create(const struct client_options *o, struct client **out) {
     c->options.bootstrap = c->bootstrap_list = xstrdup(o->bootstrap);
     c->bootstrap = xcalloc(BOOTSTRAP_MAX, sizeof *c->bootstrap);
     c->controller = c->coordinator = -1;
-    client_connection_init(&c->first, c->client_id, o->max_response, o->security);
+    if (o->follows_clock) cluster_clock_start();
+    init_connection(c, &c->first);
     *out = c;
     return parse_bootstrap(c, o->bootstrap);
 }
@@ -324,7 +331,7 @@ static void borrow_nodes(struct client *c) {
         struct node *n = &c->nodes[i];
         n->id = brokers[i].id;
         n->address = brokers[i].address;
-        client_connection_init(&n->connection, c->client_id, c->options.max_response, c->options.security);
+        init_connection(c, &n->connection);
     }
 }
 
@@ -457,7 +464,7 @@ static void add_node(struct client *c, struct found_nodes *f, int32_t id, struct
         to->timeouts = old->timeouts;
         old->connection.stream = (struct stream){.fd = -1};
     } else {
-        client_connection_init(&to->connection, c->client_id, c->options.max_response, c->options.security);
+        init_connection(c, &to->connection);
     }
 }
 

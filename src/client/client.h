@@ -17,6 +17,7 @@ struct client_options {
     bool controllers; /* bootstrap lists controllers, and the nodes are those of the quorum (KIP-919) */
     struct client_security *security; /* borrowed; NULL: in the clear */
     struct known_brokers *known;      /* borrowed; shared with other clients of the cluster, or NULL */
+    bool follows_clock; /* for a command: the process takes this cluster's time (cluster_clock.h) */
 };
 
 /* Which node a request goes to. */

@@ -15,6 +15,7 @@
 #include "base/host_port.h"
 #include "base/io/clock.h"
 #include "base/io/net/connect.h"
+#include "client/cluster_clock.h"
 #include "client/login.h"
 #include "client/node_access.h"
 #include "client/security.h"
@@ -269,6 +270,7 @@ static int negotiate(struct client_connection *c, int64_t deadline_ms) {
     api_versions_response_init(&response);
     request.client_software_name = KSTR("ottla");
     request.client_software_version = KSTR(OTTLA_VERSION);
+    int64_t asked_ms = clock_mono_ms();
     for (;;) {
         err = client_exchange(c, API_API_VERSIONS, version, &request, &response, &a, deadline_ms);
         if (err == OE_CLOSED && !c->security) closed_by_broker(c, CLIENT_FAILURE_CLOSED_AT_ONCE);
@@ -282,6 +284,8 @@ static int negotiate(struct client_connection *c, int64_t deadline_ms) {
         if (response.error_code) err = broken(c, OE_CLOSED, "refuses: %s", kerr_name(response.error_code));
         break;
     }
+
+    if (!err && c->follows_clock) cluster_clock_note(response.clock_node_id, response.clock_ms, asked_ms);
     arena_free(&a);
     return err;
 }

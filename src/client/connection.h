@@ -49,6 +49,7 @@ struct client_connection {
     const char *client_id; /* borrowed */
     size_t max_response;   /* bytes of a response's frame; larger ones are an error */
     bool is_probing;       /* its requests that only describe are probes (kafka/wire/probe.h) */
+    bool follows_clock;    /* as in struct client_options */
     uint8_t failure;       /* enum client_failure: what `why` describes */
     int32_t next_correlation;
     struct client_pending pending[CLIENT_IN_FLIGHT_MAX]; /* a ring, oldest first */

@@ -39,6 +39,8 @@ DROPPED = {
     "history": "a tagged field that only ottla has, in Fetch",
     "logPosition": "the same in ReadShareGroupState",
     "begunAt": "the same in DescribeShareGroupOffsets",
+    "clockMs": "the same in ApiVersions",
+    "clockNodeId": "likewise",
 }
 # Identifiers that a broker chooses: replaced by what they stand for.
 IDENTIFIERS = {

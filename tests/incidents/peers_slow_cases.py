@@ -5,19 +5,17 @@ import pathlib
 from unittest import mock
 
 from lib import wire
-from lib.case import case_folder, check, equal, main, run
+from lib.case import check, equal, main
+from lib.clocks import HOUR, wrong_clock
 from lib.incidents import Scene, again_and_again, incident
 from lib.why import produce
 
 
 @incident("ClockSkew")
 def a_clock_is_two_hours_behind() -> None:
-    library = os.path.join(case_folder(), "clock_behind.so")
-    run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("clock_behind.c")])
-
     with Scene(3) as scene:
         scene.ottla("topic", "create", "orders", "--assignment", "3")
-        with mock.patch.dict(os.environ, LD_PRELOAD=library):
+        with mock.patch.dict(os.environ, wrong_clock(-2 * HOUR)):
             scene.restart(3)
         clock = scene.all_name("ClockSkew", ["node", "3"], saying="behind the other brokers'", node=3)
 

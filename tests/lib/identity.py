@@ -107,7 +107,9 @@ def token_endpoint(provider, kid, client):
     def is_signed(assertion):
         said, _, signature = assertion.rpartition(".")
         header = json.loads(base64.urlsafe_b64decode(said.partition(".")[0] + "=="))
-        return header["alg"] == provider.keys[client] and signature == text(provider.sign(client, said.encode()))
+        claims = json.loads(base64.urlsafe_b64decode(said.partition(".")[2] + "=="))
+        is_current = claims.get("nbf", 0) - 60 < time.time() < claims.get("exp", time.time()) + 60
+        return is_current and header["alg"] == provider.keys[client] and signature == text(provider.sign(client, said.encode()))
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def answer(self, allowed):

@@ -7,12 +7,19 @@
 #include <unistd.h>
 
 #include "base/io/ahead.h"
+#include "base/io/clock_correction.h"
 #include "base/io/sim/sim.h"
 
 static struct {
     _Atomic int64_t all, wall, skipped; /* ms */
     bool skips_pauses;
 } moved;
+
+static _Atomic int64_t correction_ms;
+
+void clock_set_correction(int64_t ms) { atomic_store(&correction_ms, ms); }
+
+int64_t clock_correction_ms(void) { return atomic_load_explicit(&correction_ms, memory_order_relaxed); }
 
 int64_t clock_ahead_ms(void) { return atomic_load_explicit(&moved.all, memory_order_relaxed); }
 
@@ -41,8 +48,10 @@ int64_t clock_wall_ms(void) {
     if (simulated()) return sim_wall_ms();
     struct timespec t;
     clock_gettime(CLOCK_REALTIME, &t);
-    return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000 + clock_wall_ahead_ms();
+    return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000 + clock_wall_ahead_ms() + clock_correction_ms();
 }
+
+int64_t clock_machine_ms(void) { return clock_wall_ms() - clock_correction_ms(); }
 
 uint64_t clock_entropy(void) {
     uint64_t x;

@@ -179,6 +179,12 @@ static const char *parse_age(struct kstr text, int64_t now_ms, int64_t *ms) {
     return wrong;
 }
 
+bool time_is_age(const char *text) {
+    int64_t ms;
+    skip_blanks(&text);
+    return text[strspn(text, DIGITS)] && !parse_age(trim_end(kstr_of(text)), 0, &ms);
+}
+
 const char *time_parse(const char *text, int64_t now_ms, zone_offset_fn *local, int64_t *ms) {
     skip_blanks(&text);
     struct kstr trimmed = trim_end(kstr_of(text));

@@ -23,6 +23,9 @@ const char *time_parse_date(const char *text, zone_offset_fn *local, int64_t *ms
  *   1769860800000                 milliseconds since 1970 */
 const char *time_parse(const char *text, int64_t now_ms, zone_offset_fn *local, int64_t *ms);
 
+/* Does time_parse take it, as an age? */
+bool time_is_age(const char *text);
+
 /* Is this a local time that the clocks show twice? The parsers take one of the two, so warn of it. */
 bool time_occurs_twice(const char *text, zone_offset_fn *local);
 

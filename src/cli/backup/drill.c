@@ -63,7 +63,7 @@ static void keep_warning(struct backup *backup, const char *line) {
 }
 
 static int64_t age_of(const struct backup_drilled *drilled) {
-    int64_t age_ms = clock_wall_ms() - drilled->restored.time_ms;
+    int64_t age_ms = clock_wall_ms() - drilled->restored.taken_ms;
     return age_ms > 0 ? age_ms : 0;
 }
 
@@ -185,9 +185,9 @@ int backup_drill_command(struct cli *c) {
     struct restore_options options = {.until_ms = -1, .point_ms = -1, .prefix = "", .replicas = -1};
     char folder[PATH_MAX];
     struct admin reported_to = {0};
-    int status = backup_read_moment(c, &options);
+    int status = report_begin(c, &reported_to); /* first, since an age counts from that cluster's time */
+    if (!status) status = backup_read_moment(c, &options);
     if (!status) status = choose_folder(c, folder);
-    if (!status) status = report_begin(c, &reported_to);
     if (status) {
         admin_end(&reported_to);
         return status;
@@ -202,7 +202,7 @@ int backup_drill_command(struct cli *c) {
     if (drill_node_stop(node)) status = CLI_FAILED;
 
     int64_t total_ms = clock_mono_ms() - began_ms;
-    report_drill(&reported_to, &drill.session, status, drilled.restored.time_ms, total_ms);
+    report_drill(&reported_to, &drill.session, status, drilled.restored.taken_ms, total_ms);
     admin_end(&reported_to);
     status = backup_session_end(&drill.session, status);
 

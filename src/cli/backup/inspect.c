@@ -8,6 +8,7 @@
 #include "cli/output.h"
 #include "client/backup/store/catalog.h"
 #include "client/backup/store/coverage.h"
+#include "client/cluster_clock.h"
 #include "client/text/units.h"
 
 /* Adds the point to the coverage, and shows what it lacks of the earlier ones. */
@@ -23,7 +24,7 @@ static void list_absences(struct listing *listing, struct coverage *coverage, co
     bool is_much_smaller = point->is_accepted_smaller;
     vec_each (topic, &absent) is_much_smaller |= (*topic)->absence == ABSENCE_LOST;
 
-    char topics[COUNT_TEXT];
+    char topics[COUNT_TEXT], time[DATE_TEXT];
     json_int(&listing->json, "lacking_topics", absent.n);
     json_bool(&listing->json, "much_smaller", is_much_smaller);
     json_int(&listing->json, "offline_topics", point->selection.offline.n);
@@ -32,6 +33,8 @@ static void list_absences(struct listing *listing, struct coverage *coverage, co
                   format_count(topics, point->selection.offline.n, "offline topic"));
     else if (absent.n)
         table_add(&listing->table, "lacks %s of earlier points", format_count(topics, absent.n, "topic"));
+    else if (point->time_ms - point->taken_ms > CLUSTER_CLOCK_TOLERATED_MS)
+        table_add(&listing->table, "taken at %s", date_utc(point->taken_ms, time));
     else if (*deleted && !is_much_smaller)
         table_add(&listing->table, "after the deletion of %s", deleted);
     else
@@ -45,6 +48,7 @@ static void list_point(struct listing *listing, struct coverage *coverage, const
     listing_begin_row(listing);
     listing_text(listing, "point", date_utc(point->time_ms, time));
     json_int(&listing->json, "time_ms", point->time_ms);
+    json_int(&listing->json, "taken_ms", point->taken_ms);
     listing_text(listing, "cluster_id", point->cluster_id);
     listing_int(listing, "topics", totals.topics);
     listing_int(listing, "partitions", totals.partitions);

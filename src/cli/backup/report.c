@@ -1,10 +1,23 @@
 #include "cli/backup/report.h"
 
+#include "client/admin/clock.h"
 #include "client/state/topics.h"
+
+/* A cluster that is unreachable stops no prune and no drill. The report says so afterwards. */
+static void learn_time_quietly(struct admin *admin) {
+    typeof(admin->fail) fail = admin->fail;
+    admin->fail = admin_ignore_failure;
+    (void)admin_learn_time(admin);
+    admin->fail = fail;
+}
 
 int report_begin(struct cli *c, struct admin *admin) {
     *admin = (struct admin){0};
-    if (cli_has(c, "report")) return admin_begin(c, admin);
+    if (cli_has(c, "report")) {
+        int status = admin_begin(c, admin);
+        if (!status) learn_time_quietly(admin);
+        return status;
+    }
 
     for (const struct cli_option *option = cli_common_options(CLI_CLIENT); option->name; option++)
         if (cli_has(c, option->name))

@@ -30,7 +30,10 @@ static int read_restore_options(struct cli *c, struct backup_session *session,
     options->all_acls = cli_has(c, "all-acls");
     if (options->all_acls && options->selection.without & BACKUP_ACLS)
         return cli_wrong_usage("--all-acls and --without acls cannot be used together");
-    if (c->failed || backup_read_moment(c, options)) return CLI_USAGE;
+    if (c->failed) return c->failed;
+
+    int status = admin_ask_time_for(c, "until") ?: backup_read_moment(c, options);
+    if (status) return status;
 
     const char *text;
     struct point_config pair = {0};

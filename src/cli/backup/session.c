@@ -128,7 +128,8 @@ int backup_session_begin_at(struct cli *c, const char *option, const struct clie
     if (is_client)
         backup->cluster = (struct client_options){.bootstrap = admin_bootstrap(c),
                                                   .timeout_ms = session->admin.timeout_ms,
-                                                  .security = session->admin.security};
+                                                  .security = session->admin.security,
+                                                  .follows_clock = true};
     backup->cluster.client_id = "ottla-backup";
     backup->cluster.max_response = POINT_OBJECT_MAX;
 

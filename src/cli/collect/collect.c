@@ -205,7 +205,8 @@ static int create_client(struct collect *run, struct strbuf *error) {
                                      .client_id = "ottla-collect",
                                      .timeout_ms = run->agent.request_timeout_ms,
                                      .max_response = RESPONSE_MAX,
-                                     .security = run->security};
+                                     .security = run->security,
+                                     .follows_clock = true};
     if (!client_create(&options, &run->agent.client)) return 0;
     return cli_wrong_usage("--bootstrap-server: %s", client_why(run->agent.client));
 }

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "base/io/clock.h"
+#include "client/admin/clock.h"
 #include "base/time/calendar.h"
 #include "cli/input.h"
 #include "cli/kafka_tools/group_tool.h"
@@ -215,6 +216,7 @@ bool group_tool_target(struct tool_run *r, struct group_reset *reset) {
     if (tool_has(r, "by-duration")) {
         int64_t duration_ms = 0;
         if (!parse_duration(r, tool_get(r, "by-duration"), &duration_ms)) return false;
+        if (admin_learn_time(&r->admin)) return false;
         *reset = (struct group_reset){RESET_TO_TIME, clock_wall_ms() - duration_ms};
     }
     return true;

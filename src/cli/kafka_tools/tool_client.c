@@ -75,7 +75,8 @@ bool tool_connect_with(struct tool_run *r, const char *bootstrap, const char *pa
                                .timeout_ms = timeout_ms,
                                .max_response = TOOL_RESPONSE_MAX,
                                .security = r->admin.security,
-                               .controllers = tool_asks_controllers(r)};
+                               .controllers = tool_asks_controllers(r),
+                               .follows_clock = true};
     if (client_create(&o, &r->admin.client))
         return tool_fail(r, "Invalid url in bootstrap.servers: %s", o.bootstrap);
     return true;

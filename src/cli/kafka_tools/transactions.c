@@ -3,6 +3,7 @@
 
 #include "api/init_producer_id.h"
 #include "base/io/clock.h"
+#include "client/admin/clock.h"
 #include "base/sort.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/tool.h"
@@ -132,6 +133,8 @@ static bool find_hanging(struct tool_run *r) {
     static const char *const headings[] = {"Topic",         "Partition",        "ProducerId",
                                            "ProducerEpoch", "CoordinatorEpoch", "StartOffset",
                                            "LastTimestamp", "Duration(min)"};
+    if (admin_learn_time(&r->admin)) return false;
+
     int64_t now = clock_wall_ms(), most = tool_number(r, "max-transaction-timeout", TXN_HANGING_MINUTES);
     struct txn_finding f = {.replica = (int32_t)tool_number(r, "broker-id", -1),
                             .open_only = true,

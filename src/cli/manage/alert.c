@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/io/clock.h"
+#include "client/admin/clock.h"
 #include "base/time/date.h"
 #include "cli/admin.h"
 #include "cli/connector/connect_api.h"
@@ -30,12 +31,10 @@ struct session {
 };
 
 static int begin(struct cli *c, struct session *s) {
-    const int32_t *ids;
-    int brokers;
     *s = (struct session){0};
     book_init(&s->book, clock_entropy());
     int status = admin_begin(c, &s->admin);
-    if (!status) status = admin_done(&s->admin, client_nodes(s->admin.client, &ids, &brokers));
+    if (!status) status = admin_learn_time(&s->admin);
     if (status) return status;
 
     struct state_news saved;
@@ -243,9 +242,13 @@ static int alert_silence(struct cli *c) {
     struct session s;
     struct silence wanted;
     char date[DATE_TEXT];
-    int status = read_silence(c, cli_has(c, "for") ? cli_get(c, "for") : "1h", &wanted);
+    const char *duration = cli_has(c, "for") ? cli_get(c, "for") : "1h";
+    int status = read_silence(c, duration, &wanted);
     if (status) return status;
+
+    /* Its times are the cluster's, which are known only now. */
     status = begin(c, &s);
+    if (!status) status = read_silence(c, duration, &wanted);
     if (!status && !book_has_room(&s.book, &wanted, clock_wall_ms()))
         status = cli_fail("there are too many silences; remove some");
     if (status) return end(&s, status);

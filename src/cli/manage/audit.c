@@ -69,10 +69,13 @@ static int run_audit(struct cli *c) {
     }
     wanted.limit = (int32_t)cli_number(c, "limit", 1, AUDIT_LIMIT_MAX, LIMIT);
     if (c->failed) return c->failed;
+
+    int status = admin_ask_time_for(c, "since") ?: admin_ask_time_for(c, "until");
+    if (status) return status;
     if (period_read(c, &wanted.from_ms, &wanted.to_ms)) return CLI_USAGE;
 
     struct admin a;
-    int status = admin_begin(c, &a);
+    status = admin_begin(c, &a);
     if (!status) status = show_entries(c, &a, &wanted);
     admin_end(&a);
     return status;

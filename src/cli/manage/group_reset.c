@@ -43,6 +43,9 @@ static int parse_target(struct cli *c, struct group_reset *p) {
     if (to) return group_reset_parse_place(to, p);
 
     if (time) {
+        int status = admin_ask_time_for(c, "to-time");
+        if (status) return status;
+
         p->target = RESET_TO_TIME;
         p->value = cli_time_from_1970(c, "to-time", 0);
     } else {

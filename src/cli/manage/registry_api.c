@@ -31,8 +31,9 @@ int registry_api_open(struct registry_api *l, struct cli *c) {
     int status = admin_begin(c, &l->admin);
     if (status) return status;
     if (l->url) return registry_api_open_http(l);
-    l->store = schema_store_create(&(struct schema_store_options){
-        admin_bootstrap(c), l->admin.security, l->admin.timeout_ms, .trusts_leader = true});
+    l->store = schema_store_create(&(struct schema_store_options){admin_bootstrap(c), l->admin.security,
+                                                                  l->admin.timeout_ms, .trusts_leader = true,
+                                                                  .follows_clock = true});
     return 0;
 }
 

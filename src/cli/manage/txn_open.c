@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/io/clock.h"
+#include "client/admin/clock.h"
 #include "cli/confirm.h"
 #include "cli/manage/txn.h"
 #include "cli/output.h"
@@ -48,12 +49,14 @@ int txn_producers(struct cli *c) {
 int txn_find_hanging(struct cli *c) {
     struct admin a;
     int64_t minutes = cli_number(c, "older-than", 0, INT32_MAX, TXN_HANGING_MINUTES);
-    struct txn_finding f = {
-        .replica = -1, .open_only = true, .before_ms = clock_wall_ms() - minutes * MINUTE_MS};
+    struct txn_finding f = {.replica = -1, .open_only = true};
     const char *doubt = NULL;
 
     int status = admin_begin(c, &a);
     if (c->failed) status = c->failed;
+    if (!status) status = admin_learn_time(&a);
+
+    f.before_ms = clock_wall_ms() - minutes * MINUTE_MS;
     if (!status) status = txn_ask_producers(&a, &f, cli_get(c, "topic"), -1);
     if (!status) status = txn_survey_keep_hanging(&a, &f, &doubt);
 

@@ -15,6 +15,7 @@
 #include "api/create_topics.h"
 #include "api/delete_topics.h"
 #include "base/io/clock.h"
+#include "base/io/clock_correction.h"
 #include "base/mem.h"
 #include "base/random.h"
 #include "cli/admin.h"
@@ -150,6 +151,30 @@ static int start_producer(struct bench *b) {
     return b->producer ? 0 : CLI_FAILED;
 }
 
+/* The first call is the cheaper one, but stamps the record by this machine's clock. */
+static rd_kafka_resp_err_t enqueue(struct bench *b, rd_kafka_topic_t *t, uint8_t *payload, int64_t now_ns) {
+    void *ticket = (void *)(intptr_t)now_ns;
+    if (!clock_correction_ms()) {
+        int failed = rdk()->produce(t, RD_KAFKA_PARTITION_UA, RD_KAFKA_MSG_F_COPY, payload, (size_t)b->size,
+                                    NULL, 0, ticket);
+        return failed ? rdk()->last_error() : RD_KAFKA_RESP_ERR_NO_ERROR;
+    }
+
+    rd_kafka_vu_t fields[] = {
+        {.vtype = RD_KAFKA_VTYPE_RKT, .u.rkt = t},
+        {.vtype = RD_KAFKA_VTYPE_MSGFLAGS, .u.i = RD_KAFKA_MSG_F_COPY},
+        {.vtype = RD_KAFKA_VTYPE_VALUE, .u.mem = {payload, (size_t)b->size}},
+        {.vtype = RD_KAFKA_VTYPE_TIMESTAMP, .u.i64 = clock_wall_ms()},
+        {.vtype = RD_KAFKA_VTYPE_OPAQUE, .u.ptr = ticket},
+    };
+    rd_kafka_error_t *error = rdk()->produceva(b->producer, fields, sizeof fields / sizeof *fields);
+    if (!error) return RD_KAFKA_RESP_ERR_NO_ERROR;
+
+    rd_kafka_resp_err_t code = rdk()->error_code(error);
+    rdk()->error_destroy(error);
+    return code;
+}
+
 /* Hands record number n to librdkafka. False: its queue is full. */
 static bool send_one(struct bench *b, rd_kafka_topic_t *t, int64_t n) {
     uint8_t stamped[STAMP] = {0};
@@ -159,18 +184,17 @@ static bool send_one(struct bench *b, rd_kafka_topic_t *t, int64_t n) {
         memcpy(stamped, payload, STAMP);
         memcpy(payload, &now, STAMP);
     }
-    int failed = rdk()->produce(t, RD_KAFKA_PARTITION_UA, RD_KAFKA_MSG_F_COPY, payload, (size_t)b->size, NULL,
-                                0, (void *)(intptr_t)now);
+    rd_kafka_resp_err_t failed = enqueue(b, t, payload, now);
     if (b->consumer) memcpy(payload, stamped, STAMP);
     if (!failed) {
         b->sent++;
         return true;
     }
-    if (rdk()->last_error() == RD_KAFKA_RESP_ERR__QUEUE_FULL) return false;
+    if (failed == RD_KAFKA_RESP_ERR__QUEUE_FULL) return false;
     b->failed++;
     b->sent++;
-    if (!b->error) b->error = rdk()->last_error();
-    b->exceeds_own_limit |= rdk()->last_error() == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE;
+    if (!b->error) b->error = failed;
+    b->exceeds_own_limit |= failed == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE;
     return true;
 }
 
@@ -305,7 +329,7 @@ static void latency_json(const struct bench *b, struct json *j) {
 }
 
 static int results(struct bench *b, const char *what, int64_t done) {
-    double s = (double)(b->ended_ns - b->started_ns) / NS_PER_S;
+    double s = b->ended_ns ? (double)(b->ended_ns - b->started_ns) / NS_PER_S : 0;
     double per_second = s > 0 ? (double)done / s : 0, mib = s > 0 ? (double)b->bytes / s / (1 << 20) : 0;
     const struct histogram *h = &b->latency;
     progress_end(&b->progress);

@@ -90,6 +90,10 @@ static int parse_from(struct consumer *k) {
     enum cli_place place;
     int64_t v;
     if (from && time) return cli_wrong_usage("--from and --from-time cannot be used together");
+
+    int status = admin_ask_time_for(k->c, "from-time");
+    if (status) return status;
+
     k->from_time = cli_time_from_1970(k->c, "from-time", -1);
     if (k->c->failed) return k->c->failed;
     if (!from) {

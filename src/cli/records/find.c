@@ -221,6 +221,17 @@ static int read_filter(const struct cli *c, struct filter *f, struct strbuf *key
                : cli_wrong_usage("specify what to find: --key, --value, --header, --text or --where");
 }
 
+/* An age in --where counts from the cluster's time. The text has been checked, without a cluster. */
+static int read_where_again(struct cli *c, struct filter *f) {
+    int status = f->where ? admin_ask_time(c) : 0;
+    if (status || !f->where) return status;
+
+    char why[WHERE_WHY];
+    where_free(f->where);
+    f->where = where_parse(cli_get(c, "where"), clock_wall_ms(), why);
+    return f->where ? 0 : cli_wrong_usage("--where: %s", why);
+}
+
 /* Replaces the JSON of --key by its bytes. */
 static int encode_key(struct finder *f, struct kstr *key) {
     const char *topic = f->c->args[0];
@@ -258,6 +269,7 @@ static int find(struct cli *c) {
     struct strbuf key;
     strbuf_init(&key, KEY_MOST);
     int status = c->failed ? c->failed : read_filter(c, &o.filter, &key);
+    if (!status) status = read_where_again(c, &o.filter);
     if (!status) status = use_schemas(&f, &o.filter);
     o.newest = o.limit == 1 || (o.filter.key.len >= 0 && !cli_has(c, "history") && !cli_has(c, "count"));
     if (!status) status = search_topic(c, &o);

@@ -17,6 +17,7 @@
 
 #include "base/assert.h"
 #include "base/io/clock.h"
+#include "base/io/clock_correction.h"
 #include "base/mem.h"
 #include "cli/admin.h"
 #include "cli/records/kafka.h"
@@ -181,6 +182,10 @@ static bool has_queued_enough(const struct sender *s) {
     return s->bytes_in_flight >= s->max_bytes_in_flight || s->in_flight >= s->max_in_flight;
 }
 
+/* With 0, librdkafka reads this machine's clock. If that is wrong, a broker would refuse the record, or
+ * retention would delete it early. */
+static int64_t default_timestamp(void) { return clock_correction_ms() ? clock_wall_ms() : 0; }
+
 /* Takes ownership of the headers, which may be NULL. */
 static void enqueue(struct sender *s, const struct record *r, rd_kafka_headers_t *headers, int32_t partition,
                     struct produce_place place) {
@@ -193,7 +198,7 @@ static void enqueue(struct sender *s, const struct record *r, rd_kafka_headers_t
         {.vtype = RD_KAFKA_VTYPE_MSGFLAGS, .u.i = RD_KAFKA_MSG_F_COPY},
         {.vtype = RD_KAFKA_VTYPE_KEY, .u.mem = {(void *)r->key, key_len}},
         {.vtype = RD_KAFKA_VTYPE_VALUE, .u.mem = {(void *)r->value, value_len}},
-        {.vtype = RD_KAFKA_VTYPE_TIMESTAMP, .u.i64 = r->timestamp},
+        {.vtype = RD_KAFKA_VTYPE_TIMESTAMP, .u.i64 = r->timestamp ?: default_timestamp()},
         {.vtype = RD_KAFKA_VTYPE_OPAQUE, .u.ptr = ticket},
         {.vtype = RD_KAFKA_VTYPE_HEADERS, .u.headers = headers},
     };

@@ -109,6 +109,9 @@ static struct sql_session_options session_options(struct cli *c, const struct ad
 
 static int run_session(struct cli *c, const struct admin *admin, struct runner *runner,
                        enum results_format format) {
+    /* A connection brings the cluster's time, which now() needs at once. Some statements need no cluster. */
+    (void)client_reach(admin->client, false);
+
     struct sql_session_options options = session_options(c, admin);
     if (c->failed) return c->failed;
 

@@ -77,6 +77,9 @@ static bool decide_note(void *context, const struct state_table *table, struct s
     int64_t noted_ms = entry ? time_of_note(entry->value.s) : -1;
     if (noted_ms > note->time_ms && noted_ms <= clock_wall_ms()) return true;
 
+    /* Readers keep the latest time of a place, unless a tombstone ends it. */
+    if (noted_ms > note->time_ms) state_batch_add(batch, xstrdup(note->key), NULL, NULL);
+
     struct json value;
     write_value(note, &value);
     state_batch_add(batch, xstrdup(note->key), &value, NULL);

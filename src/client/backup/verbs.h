@@ -48,7 +48,8 @@ int backup_verify(struct backup *backup, struct backup_verified *verified);
 /* A point is deleted if neither rule keeps it, and it is not the last backup of something (coverage.h). */
 struct prune_options {
     int64_t keep;         /* so many of the newest; at least 1 */
-    int64_t keep_from_ms; /* and all from this time on */
+    int64_t keep_from_ms; /* and all from this time on; INT64_MAX: there is no such rule */
+    int64_t keep_for_ms;  /* the same as an age, in its place; -1: it is not given */
     bool accepts_smaller; /* the rules alone decide */
     bool dry_run;
 };
@@ -58,6 +59,9 @@ struct backup_pruned {
     int64_t kept_points;
     int64_t oldest_ms;    /* the time of the first point that is kept */
     int64_t last_backups; /* those of the kept points that no rule keeps */
+    /* What the store has refused to delete, because its lock has not ended. The points count as kept. */
+    int64_t locked_points, locked_objects;
+    bool is_in_future; /* keep_from_ms is, so the prune has failed, without a line */
 };
 
 int backup_prune(struct backup *backup, const struct prune_options *options, struct backup_pruned *pruned);
@@ -85,7 +89,7 @@ struct restore_options {
 };
 
 struct backup_restored {
-    int64_t time_ms; /* the time of the restored point */
+    int64_t time_ms, taken_ms; /* as in the restored point */
     struct point_totals totals;
     int64_t acls, quotas;
     int64_t skipped_acls;        /* ACLs in the point that were not restored, or only in part */

@@ -78,9 +78,10 @@ static void open_client(struct schema_client *c, const struct schema_store_optio
     c->admin =
         (struct admin){.security = o->security, .timeout_ms = timeout_ms, .fail = admin_ignore_failure};
     arena_init(&c->admin.arena, RESPONSE_MAX);
-    int err = client_create(&(struct client_options){o->bootstrap, "ottla-schemas", timeout_ms, RESPONSE_MAX,
-                                                     .security = o->security},
-                            &c->admin.client);
+    int err =
+        client_create(&(struct client_options){o->bootstrap, "ottla-schemas", timeout_ms, RESPONSE_MAX,
+                                               .security = o->security, .follows_clock = o->follows_clock},
+                      &c->admin.client);
     ASSERT(!err);
 }
 

@@ -14,7 +14,8 @@ struct schema_store_options {
     struct client_security *security; /* borrowed; NULL: in the clear */
     int timeout_ms;                   /* for one read or change, with all its attempts */
     bool trusts_leader;               /* also if no other replica confirms that it leads */
-    bool is_optional; /* the user has not asked for schemas, so the brokers are not to log a denial */
+    bool is_optional;   /* the user has not asked for schemas, so the brokers are not to log a denial */
+    bool follows_clock; /* as in struct client_options */
 };
 
 struct schema_store *schema_store_create(const struct schema_store_options *o);

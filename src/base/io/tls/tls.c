@@ -33,10 +33,13 @@
 
 #include "base/assert.h"
 #include "base/err.h"
+#include "base/io/ahead.h"
+#include "base/io/clock_correction.h"
 #include "base/io/fs/file.h"
 #include "base/io/net/connect.h"
 #include "base/io/net/socket.h"
 #include "base/io/sim/sim.h"
+#include "base/time/date.h"
 
 /* All sizes are in bytes. */
 enum {
@@ -239,6 +242,14 @@ static enum tls_rejection rejection_of(int reason, long verified) {
     return is_invalid ? TLS_OWN_INVALID : TLS_NO_REJECTION;
 }
 
+/* The clock is as likely to be wrong as the certificate. OpenSSL reads it without any correction. */
+static void name_own_time(struct tls *t) {
+    char now[DATE_TEXT];
+    size_t len = strlen(t->why);
+    snprintf(t->why + len, sizeof t->why - len, " (this machine's clock shows %s)",
+             date_utc(clock_machine_ms() - clock_wall_ahead_ms(), now));
+}
+
 /* A call of OpenSSL has just failed on this thread. Keeps the reason, and tries to send the alert. */
 static void note_failure(struct tls *t) {
     unsigned long error = ERR_peek_last_error();
@@ -249,6 +260,9 @@ static void note_failure(struct tls *t) {
     if (ERR_GET_REASON(error) == SSL_R_CERTIFICATE_VERIFY_FAILED && verified != X509_V_OK)
         snprintf(t->why, sizeof t->why, "its certificate is not accepted: %s",
                  X509_verify_cert_error_string(verified));
+    if (!SSL_is_server(t->ssl) &&
+        (verified == X509_V_ERR_CERT_HAS_EXPIRED || verified == X509_V_ERR_CERT_NOT_YET_VALID))
+        name_own_time(t);
     if (SSL_is_server(t->ssl) && verified != X509_V_OK) name_rejected_client(t);
 
     ERR_clear_error();

@@ -1,16 +1,23 @@
 /* A run: leave a marker, read the last point, survey the cluster and save the records (in rounds, see
  * save.h), and write the new point. Nothing counts before that last step. */
 #include "base/err.h"
+#include "base/io/clock.h"
 #include "base/mem.h"
 #include "base/time/date.h"
+#include "client/admin/clock.h"
 #include "client/admin/read_only.h"
 #include "client/backup/create/offline.h"
 #include "client/backup/create/save.h"
 #include "client/backup/latest.h"
 #include "client/backup/services.h"
 #include "client/backup/shrinkage.h"
+#include "client/cluster_clock.h"
 
-enum { CLOCK_SKEW_MS = 60 * 1000, NAME_ATTEMPTS = 100, ROUNDS_MAX = 6 };
+enum {
+    NAME_ATTEMPTS = 100,
+    ROUNDS_MAX = 6,
+    STORE_CLOCK_LATE_MS = 2000, /* a store tells whole seconds, and its answer takes a while */
+};
 
 struct creation {
     struct backup *backup;
@@ -113,9 +120,15 @@ static int check_against_base(struct creation *creation) {
                            backup->url, base->cluster_id, point->cluster_id);
 
     char time[DATE_TEXT];
-    if (last_ms - point->time_ms > CLOCK_SKEW_MS)
+    if (last_ms - point->taken_ms > CLUSTER_CLOCK_TOLERATED_MS && !point->is_witnessed)
         backup_warn(backup, "the last restore point is from %s, which is in the future; check the clocks",
                     date_utc(last_ms, time));
+    else if (base->taken_ms - point->taken_ms > CLUSTER_CLOCK_TOLERATED_MS)
+        backup_warn(
+            backup,
+            "the last restore point is from %s, which is in the future. New points are named after it, "
+            "and `ottla backup list` shows their true times",
+            date_utc(last_ms, time));
     if (point->time_ms <= last_ms) point->time_ms = last_ms + 1;
 
     point->selection = creation->selection;
@@ -340,7 +353,7 @@ static int check_has_all_keys(struct backup *backup, const struct point *point) 
     return 0;
 }
 
-static void note_in_cluster(struct backup *backup, const struct backup_created *created) {
+static void note_in_cluster(struct backup *backup, const struct backup_created *created, int64_t taken_ms) {
     /* The points are listed again, because a prune may have run meanwhile. */
     struct backup_figures figures = {created->totals.topics, created->totals.bytes, -1, -1};
     struct catalog catalog = {0};
@@ -351,8 +364,7 @@ static void note_in_cluster(struct backup *backup, const struct backup_created *
     vec_free(&catalog);
 
     struct state_message warning;
-    const char *problem =
-        latest_backup_note(&backup->main.admin, backup->url, created->time_ms, &figures, &warning);
+    const char *problem = latest_backup_note(&backup->main.admin, backup->url, taken_ms, &figures, &warning);
     if (problem)
         backup_warn(backup,
                     "the restore point is complete, but its time could not be recorded in the topic %s: %s",
@@ -369,6 +381,14 @@ static void warn_of_store(struct backup *backup) {
 
     warning = object_store_lifecycle_warning(backup->store);
     if (warning) backup_warn(backup, "%s", warning);
+}
+
+/* For a cluster that does not tell its time. A bucket's clock is more likely to be right than this
+ * machine's. */
+static void fall_back_on_store_clock(struct backup *backup) {
+    int64_t now_ms;
+    if (!cluster_clock_is_known() && object_store_now(backup->store, &now_ms))
+        cluster_clock_note(CLUSTER_CLOCK_OF_STORE, now_ms, clock_mono_ms() - STORE_CLOCK_LATE_MS);
 }
 
 static int run_with_marker(struct creation *creation, struct catalog *catalog,
@@ -407,8 +427,10 @@ int backup_create(struct backup *backup, const struct create_options *given, str
 
     /* A wrong address should not leave an empty backup behind, and nor should a disk that is not mounted. */
     int status = admin_done(&backup->main.admin, client_reach(backup->main.admin.client, false));
+    if (!status) status = admin_learn_time(&backup->main.admin);
     if (!status) status = shrinkage_check_store(backup, options, &catalog, &creation.is_remembered);
     if (!status) status = open_catalog(backup, &catalog);
+    if (!status) fall_back_on_store_clock(backup);
     if (!status) status = run_with_marker(&creation, &catalog, created);
     created->is_first = !creation.last_ms;
     if (!status) warn_of_store(backup);
@@ -421,7 +443,7 @@ int backup_create(struct backup *backup, const struct create_options *given, str
     created->time_ms = creation.point.time_ms;
     created->totals = point_totals(&creation.point);
     shrinkage_warn_of_selection(backup, &creation.coverage, &creation.point);
-    note_in_cluster(backup, created);
+    note_in_cluster(backup, created, creation.point.taken_ms);
 
 out:
     point_free(&creation.point);

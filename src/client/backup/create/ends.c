@@ -22,6 +22,7 @@
 #include "client/backup/create/replay.h"
 #include "client/backup/create/unseen.h"
 #include "client/backup/restore/torn.h"
+#include "client/cluster_clock.h"
 #include "kafka/link/txn_cut.h"
 #include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
@@ -343,7 +344,8 @@ static struct point_partition **list_partitions(const struct point *point, int c
 static void set_ends(const struct survey *survey, struct point *point, int round) {
     const int64_t *cut = survey->rounds[round];
     struct point_partition **partitions = list_partitions(point, survey->partitions_n);
-    point->time_ms = survey->round_ms[round];
+    point->time_ms = point->taken_ms = survey->round_ms[round];
+    point->is_witnessed = cluster_clock_is_known();
 
     for (int i = 0; i < survey->partitions_n; i++) {
         struct point_partition *partition = partitions[i];

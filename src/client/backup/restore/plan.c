@@ -8,6 +8,7 @@
 #include "base/time/date.h"
 #include "client/backup/omissions.h"
 #include "client/backup/shrinkage.h"
+#include "client/backup/store/dates.h"
 #include "client/state/append.h"
 #include "kafka/config/topic_name.h"
 #include "kafka/link/state.h"
@@ -22,32 +23,50 @@ static int read_point(struct backup *backup, int64_t time_ms, struct point *poin
                        strbuf_str(&backup->main.error));
 }
 
-static int read_points(struct backup *backup, struct plan *plan) {
-    const struct restore_options *options = plan->options;
-    struct catalog catalog = {0};
+static int read_named_point(struct backup *backup, const struct catalog *catalog, struct plan *plan) {
+    int64_t wanted_ms = plan->options->point_ms;
+    if (wanted_ms < 0) return read_point(backup, catalog->at[catalog->n - 1], &plan->point);
+    if (sorted_find_value(catalog->at, catalog->n, wanted_ms))
+        return read_point(backup, wanted_ms, &plan->point);
+
     char time[DATE_TEXT];
+    return backup_fail(backup, "there is no restore point at %s: `ottla backup list` shows their times",
+                       date_utc(wanted_ms, time));
+}
+
+static int read_points_around(struct backup *backup, const struct catalog *catalog, struct plan *plan) {
+    int64_t until_ms = plan->options->until_ms;
+    struct points_around around;
+    if (dates_find_around(backup, catalog, until_ms, &around)) return BACKUP_FAILED;
+
+    bool has_before = around.before >= 0;
+    if (has_before && read_point(backup, catalog->at[around.before], &plan->point)) return BACKUP_FAILED;
+    if (around.after < 0 || (has_before && plan->point.taken_ms == until_ms)) return 0;
+
+    struct point *later = has_before ? &plan->next : &plan->point;
+    if (read_point(backup, catalog->at[around.after], later)) return BACKUP_FAILED;
+    if (later->taken_ms <= until_ms) later->taken_ms = until_ms + 1;
+    plan->later = later;
+
+    char time[DATE_TEXT];
+    if (around.after > around.before + 1 || around.is_after_unsure)
+        backup_warn(
+            backup,
+            "the restore point %s is not known to be from that time, because a backup ran with a wrong "
+            "clock. So the logs are cut by their timestamps, and settings and committed offsets come "
+            "from another point",
+            date_utc(catalog->at[around.before + 1], time));
+    return 0;
+}
+
+static int read_points(struct backup *backup, struct plan *plan) {
+    struct catalog catalog = {0};
     int status = catalog_list_some(backup, &catalog);
-    if (status) goto out;
+    if (!status && plan->options->until_ms >= 0)
+        status = read_points_around(backup, &catalog, plan);
+    else if (!status)
+        status = read_named_point(backup, &catalog, plan);
 
-    int64_t wanted_ms = options->point_ms >= 0 ? options->point_ms : options->until_ms;
-    int chosen = catalog.n - 1;
-    while (wanted_ms >= 0 && chosen > 0 && catalog.at[chosen] > wanted_ms) chosen--;
-    if (options->point_ms >= 0 && catalog.at[chosen] != wanted_ms) {
-        status = backup_fail(backup, "there is no restore point at %s: `ottla backup list` shows their times",
-                             date_utc(wanted_ms, time));
-        goto out;
-    }
-
-    status = read_point(backup, catalog.at[chosen], &plan->point);
-    if (status || options->until_ms < 0) goto out;
-    if (options->until_ms < catalog.at[chosen]) {
-        plan->later = &plan->point;
-    } else if (options->until_ms > catalog.at[chosen] && chosen + 1 < catalog.n) {
-        status = read_point(backup, catalog.at[chosen + 1], &plan->next);
-        plan->later = &plan->next;
-    }
-
-out:
     vec_free(&catalog);
     return status;
 }
@@ -263,6 +282,7 @@ static void measure_piece(struct plan_piece *piece, const uint8_t *bytes) {
 
         int64_t producer_id = batch_producer_id(batch);
         if (!piece->len) piece->first_ms = batch_max_timestamp(batch);
+        piece->last_ms = batch_max_timestamp(batch);
         piece->len += batch_size(batch);
         piece->end = batch_last_offset(batch) + 1;
         piece->crc = crc32c(piece->crc, batch, BATCH_HEADER);

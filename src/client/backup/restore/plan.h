@@ -30,6 +30,7 @@ struct plan_piece {
     int32_t epoch;         /* the highest of its batches */
     int64_t producer_id;   /* the largest; -1: none */
     int64_t first_ms;      /* the timestamp of its first batch; -1: none */
+    int64_t last_ms;       /* and of its last one, if it has one */
     struct time_cut *cut;  /* only while until.c reads the pieces */
     struct kbytes history; /* the log's history, from the point that has the object */
     uint8_t *batches;      /* in a worker's buffer, while they wait to be fed; under the backup's lock */

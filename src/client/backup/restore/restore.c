@@ -258,12 +258,18 @@ static void delete_unfinished(struct backup *backup, const struct plan *plan) {
                     "unfinished topics may be left. They are read-only, and the next restore replaces them");
 }
 
+/* They are known when the objects have been read. */
+static void warn_of_timestamps(struct backup *backup, const struct plan *plan) {
+    restore_configs_warn_of_retention(backup, plan);
+    until_warn_of_late_records(backup, plan);
+}
+
 static int write_target(struct backup *backup, const struct plan *plan) {
     int status = change_all(backup, plan, (struct change){MIRRORS_DELETE});
     if (!status) status = change_all(backup, plan, (struct change){MIRRORS_CREATE});
     if (!status) status = find_leaders(backup, plan, false);
     if (!status) status = feed_records(backup, plan);
-    if (!status && plan->options->single_pass) restore_configs_warn_of_retention(backup, plan);
+    if (!status && plan->options->single_pass) warn_of_timestamps(backup, plan);
     if (!status) status = settings_restore(backup, plan);
     if (!status) status = restore_acls_create(backup, plan, false);
     if (status) {
@@ -315,12 +321,13 @@ int backup_restore(struct backup *backup, const struct restore_options *options,
     if (!status) status = torn_repair(backup, &plan);
     if (!status) status = until_check_moved_ends(backup, &plan, restored);
     if (!status) status = plan_check_objects(backup, &plan);
-    if (!status && !options->single_pass) restore_configs_warn_of_retention(backup, &plan);
+    if (!status && !options->single_pass) warn_of_timestamps(backup, &plan);
     if (!status && !options->dry_run) status = write_target(backup, &plan);
     if (!status) status = restore_services(backup, &plan, restored);
     if (!status && observer) status = observer->restored(observer->ctx, &plan);
 
     restored->time_ms = plan.point.time_ms;
+    restored->taken_ms = plan.point.taken_ms;
     if (!status) count_records(&plan, &restored->totals);
     plan_release(&plan);
     return status;

@@ -55,7 +55,7 @@ static void scan_log(struct backup_worker *worker, void *arg, int index) {
     for (int64_t bytes = 0; first > 0 && bytes < NEAR_BYTES;) bytes += pieces[--first].object->size;
     for (int64_t bytes = 0; end < log->pieces.n && bytes < NEAR_BYTES;) bytes += pieces[end++].object->size;
 
-    int64_t time_ms = plan->later ? plan->options->until_ms : plan->point.time_ms;
+    int64_t time_ms = plan->later ? plan->options->until_ms : plan->point.taken_ms;
     struct txn_scan scan = {index, .since_ms = time_ms - NEAR_MS, .focus = log->end, .nearest = NEAR_PARTS};
     txn_scan_begin(&scan, clock_entropy());
     for (int i = first; i < end && !worker->backup->failed; i++) scan_piece(worker, plan, &pieces[i], &scan);
@@ -118,13 +118,13 @@ static void resolve_doubts(struct repair *repair) {
     struct txn_log *logs = xcalloc((size_t)plan->logs_n + 1, sizeof *logs);
     int64_t *before = xcalloc((size_t)plan->logs_n + 1, sizeof *before);
     for (int i = 0; i < plan->logs_n; i++) {
-        logs[i].complete_ms = last_point_of(plan, &plan->logs[i])->time_ms;
+        logs[i].complete_ms = last_point_of(plan, &plan->logs[i])->taken_ms;
         before[i] = repair->ends[i];
     }
 
     /* To give up an older transaction would cost too many of the records behind it. */
     struct txn_doubts doubts = {0};
-    int64_t recent_ms = (plan->later ? plan->later : &plan->point)->time_ms - TXN_SPREAD_MS;
+    int64_t recent_ms = (plan->later ? plan->later : &plan->point)->taken_ms - TXN_SPREAD_MS;
     txn_find_doubts(&repair->parts, logs, plan->logs_n, NOTING_MS, &doubts);
     vec_each (doubt, &doubts) {
         bool is_first = doubt == doubts.at || doubt[-1].producer_id != doubt->producer_id;

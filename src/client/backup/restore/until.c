@@ -62,15 +62,15 @@ int until_check_time(struct backup *backup, const struct plan *plan) {
                            "You probably mean `--until %s`",
                            (long long)until_ms, unit, date_utc(meant_ms, other));
 
-    if (until_ms - FUTURE_MS > clock_wall_ms() && until_ms - FUTURE_MS > plan->point.time_ms && !plan->later)
+    if (until_ms - FUTURE_MS > clock_wall_ms() && until_ms - FUTURE_MS > plan->point.taken_ms && !plan->later)
         return backup_fail(backup,
                            "--until %s is in the future. Without --until, the last restore point is "
                            "restored, which is from %s",
-                           date_utc(until_ms, time), date_utc(plan->point.time_ms, other));
+                           date_utc(until_ms, time), date_utc(plan->point.taken_ms, other));
 
-    if (until_ms > plan->point.time_ms && !plan->later)
+    if (until_ms > plan->point.taken_ms && !plan->later)
         backup_warn(backup, "the last restore point is from %s: nothing later has been backed up",
-                    date_utc(plan->point.time_ms, other));
+                    date_utc(plan->point.taken_ms, other));
     return 0;
 }
 
@@ -87,8 +87,8 @@ static bool is_compacted(const struct point *point, const char *name) {
 static struct cut_question question_for(const struct plan *plan, const struct plan_log *log) {
     const char *name = log->saved->name;
     return (struct cut_question){.until_ms = plan->options->until_ms,
-                                 .earliest_ms = is_before_all_points(plan) ? 0 : plan->point.time_ms,
-                                 .latest_ms = plan->later->time_ms,
+                                 .earliest_ms = is_before_all_points(plan) ? 0 : plan->point.taken_ms,
+                                 .latest_ms = plan->later->taken_ms,
                                  .is_compacted =
                                      is_compacted(&plan->point, name) || is_compacted(plan->later, name)};
 }
@@ -268,8 +268,8 @@ static void name_wrong_clocks(struct backup *backup, const struct plan *plan) {
                        (long long)left_out);
 
         bool is_slow = keeps_records(log) && !is_before_all_points(plan) &&
-                       cut->last_kept_ms < plan->point.time_ms - DELIVERY_MS;
-        bool is_fast = cut->at < cut->end && cut->first_left_ms > plan->later->time_ms;
+                       cut->last_kept_ms < plan->point.taken_ms - DELIVERY_MS;
+        bool is_fast = cut->at < cut->end && cut->first_left_ms > plan->later->taken_ms;
         if (is_slow || is_fast)
             naming_add(&undated, "'%s' partition %d at offset %lld", log->saved->name, log->partition,
                        (long long)cut->at);
@@ -283,7 +283,7 @@ static void name_limits_of_first_point(struct backup *backup, const struct plan 
     backup_warn(backup,
                 "no restore point is that old, so topics, settings, ACLs and committed offsets are those of "
                 "the first one, from %s",
-                date_utc(plan->point.time_ms, time));
+                date_utc(plan->point.taken_ms, time));
 
     struct naming empty = {backup, "these topics have no record up to that time, and are restored empty"};
     struct naming shortened = {backup, "these topics may have had older records, which no point has"};
@@ -485,4 +485,23 @@ int until_check_moved_ends(struct backup *backup, const struct plan *plan, struc
 
     restored->inexact_topics += naming.count;
     return naming.count && !plan->options->inexact ? refuse_inexact(backup, plan) : 0;
+}
+
+/* ---- a point that may be later than it says ---- */
+
+void until_warn_of_late_records(struct backup *backup, const struct plan *plan) {
+    if (plan->options->until_ms < 0 || plan->point.is_witnessed || is_before_all_points(plan)) return;
+
+    struct naming naming = {backup,
+                            "the point before that time was dated by the machine that made it, whose clock "
+                            "may have been behind: it has later records, which are restored, in these logs"};
+    for (const struct plan_log *log = plan->logs; log < plan->logs + plan->logs_n; log++) {
+        const struct plan_piece *last = NULL;
+        point_each (piece, &log->pieces) {
+            if (!piece->may_cut && piece->len) last = piece;
+        }
+        if (last && last->last_ms > plan->options->until_ms)
+            naming_add(&naming, "'%s' partition %d", log->saved->name, log->partition);
+    }
+    naming_flush(&naming);
 }

@@ -11,5 +11,7 @@ int until_check_time(struct backup *backup, const struct plan *plan);
 int until_apply(struct backup *backup, struct plan *plan, struct backup_restored *restored);
 /* The same check for ends that have been moved since, to keep transactions whole. */
 int until_check_moved_ends(struct backup *backup, const struct plan *plan, struct backup_restored *restored);
+/* When the pieces have been read. */
+void until_warn_of_late_records(struct backup *backup, const struct plan *plan);
 
 #endif

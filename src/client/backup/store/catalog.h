@@ -1,4 +1,5 @@
-/* The points and objects in a store. A point is known by its time. */
+/* The points and objects in a store. A point is known by the time in its name, which gives its place in
+ * their order. dates.h says when it was taken. */
 #ifndef OTTLA_CLIENT_BACKUP_STORE_CATALOG_H
 #define OTTLA_CLIENT_BACKUP_STORE_CATALOG_H
 

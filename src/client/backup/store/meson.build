@@ -1,3 +1,3 @@
 sources += files(
-  'catalog.c', 'coverage.c', 'hasher.c', 'point.c', 'prune.c', 'runs.c', 'verify.c',
+  'catalog.c', 'coverage.c', 'dates.c', 'hasher.c', 'point.c', 'prune.c', 'runs.c', 'verify.c',
 )

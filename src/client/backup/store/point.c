@@ -80,10 +80,7 @@ struct point_topic *point_find_topic(const struct point *point, const char *name
 }
 
 const struct point_group *point_find_group(const struct point *point, const char *name) {
-    point_each (group, &point->groups) {
-        if (!strcmp(group->name, name)) return group;
-    }
-    return NULL;
+    return sorted_find(point->groups.at, point->groups.n, name, name);
 }
 
 const char *point_topic_config(const struct point_topic *topic, const char *name) {
@@ -284,6 +281,7 @@ void point_print(const struct point *point, struct strbuf *text) {
     json_text(&j, "sha256", format_sha256((uint8_t[POINT_SHA256]){0}, seal));
     json_int(&j, "format", point->selection.offline.n ? FORMAT_WITH_OFFLINE : FORMAT);
     json_int(&j, "time_ms", point->time_ms);
+    if (point->is_witnessed) json_int(&j, "taken_ms", point->taken_ms);
     json_text(&j, "cluster_id", point->cluster_id);
     if (point->is_atomic) json_bool(&j, "atomic", true);
     if (point->selection.is_known) print_selection(&j, &point->selection);
@@ -566,6 +564,9 @@ static void read_point(struct parser *parser, const struct jvalue *root) {
     point->is_too_new = format > FORMAT_WITH_OFFLINE;
     require(parser, !point->is_too_new, "it was written by a later version of ottla");
     point->time_ms = read_number(parser, jvalue_get(root, "time_ms"), 0, INT64_MAX);
+    const struct jvalue *taken = jvalue_get(root, "taken_ms");
+    point->is_witnessed = taken != NULL;
+    point->taken_ms = taken ? read_number(parser, taken, 0, point->time_ms) : point->time_ms;
     point->cluster_id = read_text(parser, jvalue_get(root, "cluster_id"));
     point->is_atomic = jvalue_is(jvalue_get(root, "atomic"), J_TRUE);
     point->selection = read_selection(parser, jvalue_get(root, "selection"));
@@ -581,6 +582,7 @@ static void read_point(struct parser *parser, const struct jvalue *root) {
     }
 
     each_item(item, parser, root, "groups") vec_push(&point->groups, read_group(parser, item));
+    sort_by(point->groups.at, point->groups.n, name);
     each_item(item, parser, root, "acls") vec_push(&point->acls, read_acl(parser, item));
     each_item(item, parser, root, "quotas") vec_push(&point->quotas, read_quota(parser, item));
     point->services = read_services(parser, jvalue_get(root, "services"));

@@ -104,7 +104,9 @@ struct point_selection {
 
 struct point {
     struct arena texts;
-    int64_t time_ms; /* just after the ends of the logs were noted */
+    int64_t time_ms;   /* its name: taken_ms, or more if it takes that to follow the point before (dates.h) */
+    int64_t taken_ms;  /* just after the ends of the logs were noted */
+    bool is_witnessed; /* taken_ms is by the cluster's or the store's clock, not by the command's own */
     const char *cluster_id;
     struct point_selection selection;
     struct point_names marked;      /* selected, but left out as connectors' (service_copy/renamed.h) */
@@ -112,7 +114,7 @@ struct point {
     bool is_accepted_smaller;       /* it has much less than the points before it, and the user has agreed */
     bool is_too_new;                /* point_parse has failed, because a later version has written it */
     VEC(struct point_topic) topics; /* sorted by name */
-    VEC(struct point_group) groups;
+    VEC(struct point_group) groups; /* sorted by name, once it has been parsed */
     VEC(struct acl_rule) acls;
     VEC(struct point_quota) quotas;
     const char *services; /* a JSON array, which services.h reads; NULL: there are none */

@@ -40,7 +40,7 @@ int run_check(struct backup *backup, const struct run *run) {
 }
 
 void run_end(struct backup *backup, const struct run *run) {
-    /* A user who may only add objects leaves the marker for prune. */
+    /* A locked bucket, or a user who may only add objects, leaves the marker for prune. */
     char name[CATALOG_NAME_MAX];
     object_store_delete(backup->store, marker_name(run, name), &backup->main.error);
 }
@@ -107,8 +107,9 @@ bool run_has_died(struct backup *backup, const struct run *run) {
     return has_died;
 }
 
-int run_revoke(struct backup *backup, const struct run *run) {
+int run_revoke(struct backup *backup, const struct run *run, bool *is_revoked) {
     char name[CATALOG_NAME_MAX];
-    int err = object_store_delete(backup->store, marker_name(run, name), &backup->main.error);
-    return backup_store_done(&backup->main, err);
+    int err = object_store_delete_unless_locked(backup->store, marker_name(run, name), &backup->main.error);
+    *is_revoked = !err;
+    return backup_store_done(&backup->main, err == OE_EXISTS ? 0 : err);
 }

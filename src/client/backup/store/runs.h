@@ -11,7 +11,10 @@
  *
  * Prune revokes a run that looks dead by deleting its marker, before its second list of points. A run
  * checks its marker after it has written its point, and withdraws the point if it is gone. So one of them
- * notices the other, even if the run was only stalled. */
+ * notices the other, even if the run was only stalled.
+ *
+ * A bucket that locks its objects keeps the marker of a run that has ended, and such a run cannot be revoked.
+ * So it counts as running until its lock ends. That costs little, since all later points are locked too. */
 #ifndef OTTLA_CLIENT_BACKUP_STORE_RUNS_H
 #define OTTLA_CLIENT_BACKUP_STORE_RUNS_H
 
@@ -45,6 +48,7 @@ struct run_markers {
 int runs_list(struct backup *backup, struct run_markers *markers);
 /* Is the run's process known to have ended? */
 bool run_has_died(struct backup *backup, const struct run *run);
-int run_revoke(struct backup *backup, const struct run *run);
+/* *is_revoked false: the store has locked the marker. */
+int run_revoke(struct backup *backup, const struct run *run, bool *is_revoked);
 
 #endif

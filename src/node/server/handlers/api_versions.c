@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "api/api_versions.h"
+#include "base/io/ahead.h"
+#include "base/io/clock.h"
 #include "base/mem.h"
 #include "kafka/features/version.h"
 #include "kafka/wire/api.h"
@@ -155,6 +157,11 @@ void handle_api_versions(struct request *r, const struct api_versions_request *i
     }
     list_apis(r, out);
     list_features(r, out);
+    if (is_own_tool(r)) {
+        /* A node whose time a test has moved adds that to its clients' timestamps itself. */
+        out->clock_ms = clock_wall_ms() - clock_wall_ahead_ms();
+        out->clock_node_id = r->node->id;
+    }
     if (r->conn) login_versions_sent(r->conn);
     request_finish(r, out);
 }

@@ -5,6 +5,7 @@
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/io/clock_correction.h"
 #include "base/io/fs/folder_watch.h"
 #include "base/io/process/descriptors.h"
 #include "base/io/readable.h"
@@ -186,7 +187,7 @@ static struct follower *create_follower(const struct files_options *options) {
     hashmap_init(&f->owners, 0);
     content_init(&f->plain, -1, NAME_UNCOMPRESSED);
     strbuf_init(&f->refusal_text, REFUSAL_MAX);
-    f->since_ms = clock_wall_ms();
+    f->since_ms = clock_machine_ms();
     f->families_due_ms = INT64_MAX;
     return f;
 }

@@ -11,6 +11,7 @@
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/io/clock_correction.h"
 #include "base/io/fs/folder_watch.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -563,7 +564,7 @@ int64_t follower_look(struct follower *f) {
     probes_advance(f);
 
     f->now_ms = clock_mono_ms();
-    f->wall_ms = clock_wall_ms();
+    f->wall_ms = clock_machine_ms();
     layout_forget_surveys(f);
     if (f->input.wake_fd >= 0) folder_watch_drain(f->input.wake_fd, on_event, f);
 

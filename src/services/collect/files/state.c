@@ -19,7 +19,7 @@
 #include "base/base64.h"
 #include "base/crc32c.h"
 #include "base/err.h"
-#include "base/io/clock.h"
+#include "base/io/clock_correction.h"
 #include "base/json/value.h"
 #include "base/mem.h"
 #include "services/collect/files/follower.h"
@@ -257,7 +257,7 @@ static void note_upgrade(struct follower *f) {
         family->is_upgraded = true;
         vec_each (g, &family->generations) {
             int64_t written_ms = (*g)->stat.mtime_ns / NS_PER_MS;
-            if (written_ms > f->upgrade_ms && written_ms <= clock_wall_ms()) f->upgrade_ms = written_ms;
+            if (written_ms > f->upgrade_ms && written_ms <= clock_machine_ms()) f->upgrade_ms = written_ms;
         }
     }
 }

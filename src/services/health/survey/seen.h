@@ -152,7 +152,7 @@ struct seen_broker {
 
     /* Compared with the other brokers: */
     bool has_clock;
-    int64_t clock_offset_ms;  /* ahead of the surveyor's clock */
+    int64_t clock_offset_ms;  /* ahead of the surveyor's monotonic clock, which no correction moves */
     int64_t clock_skew_ms;    /* ahead of theirs; 0: not known */
     const char *odd_settings; /* a list for people; NULL: there are none, or they cannot be read */
 

@@ -26,7 +26,7 @@ typedef struct describe_configs_response_describe_configs_resource_result settin
 
 void survey_note_clock(struct seen_broker *b, int64_t its_ms, int64_t took_ms) {
     b->has_clock = took_ms <= CLOCK_ANSWER_MS && its_ms > 0 && its_ms <= TIME_MOST_MS;
-    if (b->has_clock) b->clock_offset_ms = its_ms - (clock_wall_ms() - took_ms / 2);
+    if (b->has_clock) b->clock_offset_ms = its_ms - (clock_mono_ms() - took_ms / 2);
 }
 
 static int by_value(const void *x, const void *y) {
@@ -41,7 +41,7 @@ static void compare_clocks(struct survey *out) {
     if (!offsets.n) return;
 
     /* The surveyor's own clock decides between two halves. */
-    if (offsets.n % 2 == 0) vec_push(&offsets, 0);
+    if (offsets.n % 2 == 0) vec_push(&offsets, clock_wall_ms() - clock_mono_ms());
     qsort(offsets.at, (size_t)offsets.n, sizeof *offsets.at, by_value);
 
     for (struct seen_broker *b = out->brokers; b < out->brokers + out->brokers_n; b++)
