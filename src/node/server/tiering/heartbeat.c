@@ -30,9 +30,8 @@
 
 #define CLONED                                                                                               \
     "another process uses this store as the same broker of the same cluster, so this one copies and "        \
-    "deletes "                                                                                               \
-    "nothing. Stop the cluster that was started from a copy of the disks, or give it a copy of the store; "  \
-    "then restart this broker"
+    "deletes nothing. Stop the cluster that was started from a copy of the disks, or give it a copy of "     \
+    "the store; then restart this broker"
 #define OTHER_OWNER                                                                                          \
     "the last process that used this store as this broker ran elsewhere, so this one copies and deletes "    \
     "nothing. If the broker has moved, remove the objects in %s from the store. If this cluster is a "       \
