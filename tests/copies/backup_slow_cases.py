@@ -10,6 +10,7 @@ import signal
 import threading
 
 from lib import records, s3, tiering, wire
+from lib.aws import DatedBucket
 from lib.backups import POLICY_VIOLATION, SECURED, SMALL, Backup, Cluster, cluster, folder_backup
 from lib.case import case, check, equal, main, unique, wait_for
 from lib.grants import previous_release
@@ -249,7 +250,7 @@ def small_objects_are_merged_and_old_ones_dropped():
 
 @case(seconds=300, needs=())
 def prune_and_other_runs_during_a_run():
-    mock = s3.S3Mock()
+    mock = DatedBucket()
     backup = Backup(URL, mock.env)
 
     def stalled_run(source, value):

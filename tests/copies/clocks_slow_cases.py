@@ -1,8 +1,6 @@
 """Backups from machines whose clocks are wrong, and the stores that earlier releases have written from such machines."""
 
 import base64
-import calendar
-import email.utils
 import hashlib
 import itertools
 import json
@@ -15,6 +13,7 @@ from collections.abc import Callable
 from urllib.parse import parse_qsl
 
 from lib import clouds, s3, tiering
+from lib.aws import DatedBucket, dated
 from lib.backups import Backup, Cluster, cluster, folder_backup, now_ms
 from lib.case import case, case_folder, check, equal, main, wait_for
 from lib.clocks import ERRORS, HOUR, YEAR, wrong_clock
@@ -101,12 +100,6 @@ def a_broker_with_a_wrong_clock_is_outvoted() -> None:
             check(before - 60000 < backup.run("list")[-1]["taken_ms"] < now_ms() + 60000, "the time of the point")
 
 
-class DatedBucket(s3.S3Mock):
-    def serve(self, request: Request) -> bytes:
-        signed = calendar.timegm(time.strptime(request.headers["x-amz-date"], "%Y%m%dT%H%M%SZ"))
-        return dated(super().serve(request) if abs(signed - time.time()) < 900 else s3.error(403, "RequestTimeTooSkewed"))
-
-
 @case(needs=())
 def prune_goes_by_the_buckets_clock() -> None:
     with cluster() as source, DatedBucket() as bucket:
@@ -136,10 +129,6 @@ def an_age_in_a_folder_counts_from_the_last_point() -> None:
 
 
 # ---- logins to a store ----
-
-
-def dated(sent: bytes) -> bytes:
-    return type(sent)(sent.replace(b"\r\n", f"\r\nDate: {email.utils.formatdate(usegmt=True)}\r\n".encode(), 1))
 
 
 def issue_token(request: Request) -> bytes:

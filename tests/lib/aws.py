@@ -11,7 +11,7 @@ from urllib.parse import parse_qsl
 from xml.etree import ElementTree
 
 from lib import s3
-from lib.http_mock import HttpMock, response
+from lib.http_mock import HttpMock, Request, response
 from lib.s3 import element, error
 
 SSE, KMS_KEY = "x-amz-server-side-encryption", "x-amz-server-side-encryption-aws-kms-key-id"
@@ -28,6 +28,18 @@ def signed_time(request):
 
 def date_header(clock_ahead):
     return {"Date": email.utils.formatdate(time.time() + clock_ahead, usegmt=True)}
+
+
+def dated(sent: bytes) -> bytes:
+    return type(sent)(with_headers(sent, date_header(0)))
+
+
+class DatedBucket(s3.S3Mock):
+    """It tells its time in every response, and refuses requests that were signed at another."""
+
+    def serve(self, request: Request) -> bytes:
+        is_timely = abs(signed_time(request) - time.time()) < SKEW_MAX
+        return dated(super().serve(request) if is_timely else error(403, "RequestTimeTooSkewed"))
 
 
 # ---- STS ----

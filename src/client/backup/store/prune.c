@@ -214,25 +214,30 @@ static int count_older_points(struct prune *prune, int64_t time_ms, int *count) 
     return status;
 }
 
-/* *count: how many of the first points the rules let go. */
-static int count_expired_points(struct prune *prune, int *count, bool *is_in_future) {
-    const struct prune_options *options = prune->options;
-    int most = prune->catalog.n > options->keep ? prune->catalog.n - (int)options->keep : 0;
-    *count = most;
-    if (options->keep_for_ms < 0 && options->keep_from_ms == INT64_MAX) return 0;
-
+/* A mistyped year would delete the whole history. A day allows for time zones. */
+static int check_date_has_come(struct prune *prune, bool *is_in_future) {
     int64_t likely_ms, sure_ms;
+    if (prune->options->keep_from_ms == INT64_MAX) return 0;
     if (find_present(prune, &likely_ms, &sure_ms)) return BACKUP_FAILED;
 
-    /* A mistyped year would delete the whole history. A day allows for time zones. */
-    bool is_age = options->keep_for_ms >= 0;
-    *is_in_future = !is_age && options->keep_from_ms > likely_ms + CALENDAR_DAY_MS;
-    if (*is_in_future) return BACKUP_FAILED;
+    *is_in_future = prune->options->keep_from_ms > likely_ms + CALENDAR_DAY_MS;
+    return *is_in_future ? BACKUP_FAILED : 0;
+}
 
+/* *count: how many of the first points the rules let go. */
+static int count_expired_points(struct prune *prune, int *count) {
+    const struct prune_options *options = prune->options;
+    int most = prune->catalog.n > options->keep ? prune->catalog.n - (int)options->keep : 0;
+    bool is_age = options->keep_for_ms >= 0;
+    *count = most;
+    if (!is_age && options->keep_from_ms == INT64_MAX) return 0;
+
+    int64_t likely_ms = 0, sure_ms = 0;
+    if (is_age && find_present(prune, &likely_ms, &sure_ms)) return BACKUP_FAILED;
     if (count_older_points(prune, is_age ? sure_ms - options->keep_for_ms : options->keep_from_ms, count))
         return BACKUP_FAILED;
     if (*count > most) *count = most;
-    if (!is_age || *count == most || likely_ms == sure_ms) return 0;
+    if (*count == most || likely_ms == sure_ms) return 0;
 
     int likely_count;
     char time[DATE_TEXT];
@@ -353,7 +358,7 @@ static bool warn_if_last_backup(struct prune *prune, const struct covered_topics
 
 static int choose_old_points(struct prune *prune, int64_t keep_from_ms, struct backup_pruned *pruned) {
     const struct catalog *catalog = &prune->catalog;
-    int expired, status = count_expired_points(prune, &expired, &pruned->is_in_future);
+    int expired, status = count_expired_points(prune, &expired);
     if (status) return status;
 
     while (expired > 0 && catalog->at[expired - 1] >= keep_from_ms) expired--;
@@ -550,6 +555,7 @@ int backup_prune(struct backup *backup, const struct prune_options *options, str
     int status = list_store(&prune);
     for (int i = 0; i < prune.lists.n && !status; i++) status = read_list(&prune, &prune.lists.at[i]);
     if (!status) status = catalog_list(backup, &prune.catalog);
+    if (!status) status = check_date_has_come(&prune, &pruned->is_in_future);
 
     /* Other runs may begin and end between any two of these lists. */
     int64_t keep_from_ms = prune.catalog.n ? prune.catalog.at[prune.catalog.n - 1] : 0;
