@@ -96,8 +96,7 @@ int statvfs64(const char *path, struct statvfs64 *s) {
 /* ---- reading ---- */
 
 ssize_t preadv64v2(int fd, const struct iovec *v, int count, off64_t at, int flags) {
-    static _Thread_local unsigned calls;
-    if (flags & RWF_NOWAIT && calls++ % 3 == 0 && PLAYS("nowait-returns-zero")) return 0;
+    if (flags & RWF_NOWAIT && PLAYS("nowait-returns-zero")) return 0;
     if (PLAYS("no-nowait")) return fail(EOPNOTSUPP);
     if (PLAYS("forbids-new-calls")) return fail(EPERM);
     return REAL(preadv64v2)(fd, v, count, at, flags);

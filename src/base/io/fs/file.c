@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <linux/openat2.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -71,12 +72,27 @@ static bool is_before_end(int fd, int64_t at) {
     return fstat(fd, &st) || at < st.st_size;
 }
 
-/* Reads only from the page cache. Linux 5.9 and 5.10 may return 0 instead of EAGAIN. */
+/* True if that cannot be found out. The page is mapped, but never touched. */
+static bool is_page_resident(int fd, int64_t at) {
+    int64_t page = sysconf(_SC_PAGESIZE);
+    void *mapped = mmap(NULL, 1, PROT_NONE, MAP_SHARED, fd, at / page * page);
+    if (mapped == MAP_FAILED) return true;
+
+    unsigned char state;
+    bool is_resident = mincore(mapped, 1, &state) || state & 1;
+    munmap(mapped, 1);
+    return is_resident;
+}
+
+/* Reads only from the page cache. Linux 5.9 and 5.10 may return 0 before the end of a file, which says
+ * nothing: then the cache is asked in another way. */
 static ssize_t pread_nowait(int fd, void *to, size_t n, int64_t at) {
     struct iovec v = {to, n};
     ssize_t k = preadv2(fd, &v, 1, at, RWF_NOWAIT);
     if (k != 0 || !is_before_end(fd, at)) return k;
 
+    size_t in_page = (size_t)(sysconf(_SC_PAGESIZE) - at % sysconf(_SC_PAGESIZE));
+    if (is_page_resident(fd, at)) return pread(fd, to, n < in_page ? n : in_page, at);
     errno = EAGAIN;
     return -1;
 }
