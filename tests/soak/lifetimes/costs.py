@@ -20,28 +20,33 @@ from lives import CROWDED, SHARED, TIERED
 MIB = 1 << 20
 ROUNDS = 6
 MEASURED_BATCHES = 70_000  # enough for two snapshots of the producers
+KEPT_BY_COUNT = b"history/", b"silence/"  # the last 5,000 alerts and 1,000 silences stay; unit/test_alerts has those limits
+FILLING_MIB = 8  # in each process: tables with a limit that N does not reach, and pages that are only partly free
 
 
 class Cost(NamedTuple):
     """`noise` is the growth that two runs with the same history may differ by. `replays`: it may grow linearly.
-    `parts` split the value, to show what has grown."""
+    `parts` split the value, to show what has grown. `by_parts`: the noise is that of each part."""
 
     value: float
     noise: float
     replays: bool = False
     parts: collections.Counter[str] | None = None
+    by_parts: bool = False
 
     def allows(self, later: "Cost", times: int) -> bool:
+        if self.by_parts and self.parts is not None and later.parts is not None:
+            return max((later.parts - self.parts).values(), default=0) <= self.noise
         return later.value <= self.value * (times if self.replays else 1) + self.noise
 
 
 Costs = dict[str, Cost]
 
 
-def count_kinds(names: Iterable[str], noise: float, share: float = 0) -> Cost:
-    """Names that differ only in numbers and ids are of one kind. `share` of the count is noise too."""
+def count_kinds(names: Iterable[str], noise: float) -> Cost:
+    """Names that differ only in numbers and ids are of one kind."""
     parts = collections.Counter(re.sub(r"[\w-]{22}(?![\w-])|[0-9a-f]{16,}|\d+", "#", name) for name in names)
-    return Cost(parts.total(), noise + share * parts.total(), parts=parts)
+    return Cost(parts.total(), noise, parts=parts, by_parts=True)
 
 
 def node_ids(at: Installation) -> list[int]:
@@ -62,8 +67,8 @@ def of_processes(at: Installation) -> Costs:
         for pid in pids:
             parts[pathlib.Path(f"/proc/{pid}/cmdline").read_text(encoding="utf-8").replace("\0", " ")[:100]] += memory(pid)
         used = parts.total() / MIB
-        costs[f"memory of the {name}, MiB"] = Cost(used, 6 + used / 4, parts=parts)
-        costs[f"descriptors of the {name}"] = count_kinds(files, 15, 0.1)
+        costs[f"memory of the {name}, MiB"] = Cost(used, FILLING_MIB * len(pids), parts=parts)
+        costs[f"descriptors of the {name}"] = count_kinds(files, 20)
         costs[f"deleted files that the {name} hold"] = Cost(sum(f.startswith(str(at.root)) and f.endswith("(deleted)") for f in files), 0)
     return costs
 
@@ -74,7 +79,7 @@ def of_files(at: Installation) -> Costs:
 
     snapshot = max(pathlib.Path(at[1].data).glob("__cluster_metadata-0/*.checkpoint"))
     return {
-        "files in the log directories": count_kinds(paths(*(node.data for node in at.all)), 0, 0.12),
+        "files in the log directories": count_kinds(paths(*(node.data for node in at.all)), 4 * len(at.all)),
         "files in the store": count_kinds(paths(at.root / "store"), 5),
         "files in the backup": count_kinds(paths(at.root / "backup"), 10),
         "snapshot of the metadata, bytes": Cost(snapshot.stat().st_size, 500),
@@ -104,10 +109,11 @@ def of_internal_topics(at: Installation) -> Costs:
     for topic in topics:
         if topic["name"].startswith("_") and topic["name"] != "__remote_log_metadata":  # that one has no keys, and is replayed
             keys = [live_keys(at, topic["name"], p["partitionIndex"], p["leaderId"]) for p in topic["partitions"]]
-            names = (repr(key)[2:40] for some in keys for key in some if not key.startswith(b"history/"))  # the last 5,000 alerts stay
+            names = (repr(key)[2:40] for some in keys for key in some if not key.startswith(KEPT_BY_COUNT))
 
             # The registry never forgets that a subject was deleted, as Confluent's does not.
-            costs[f"keys in {topic['name']}"] = count_kinds(names, 2)._replace(replays=topic["name"] == "_schemas")
+            is_registry = topic["name"] == "_schemas"
+            costs[f"keys in {topic['name']}"] = count_kinds(names, 2)._replace(replays=is_registry, by_parts=not is_registry)
     return costs
 
 

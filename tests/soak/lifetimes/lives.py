@@ -238,7 +238,7 @@ def users(at: Installation, numbers: range) -> None:
         at.ottla(f"user delete {name}")
 
 
-@kind(2)
+@kind(8)  # as many as a network thread keeps spare buffers
 def stalled_clients(at: Installation, numbers: range) -> None:
     """They stay connected to the end, in the middle of a request or of an answer whose topic is deleted."""
     for number in numbers:
