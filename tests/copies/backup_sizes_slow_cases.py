@@ -127,6 +127,31 @@ def many_groups_take_few_requests() -> None:
             equal(target.ottla(*words), source.ottla(*words), words)
 
 
+def join_and_leave_streams_group(connection: wire.Connection, group: str) -> None:
+    topology = {"epoch": 0, "subtopologies": [{"subtopologyId": "0", "sourceTopics": ["orders"]}]}
+    member = {"groupId": group, "memberId": "m", "endpointInformationEpoch": 0}
+    first = {"rebalanceTimeoutMs": 1000, "topology": topology, "processId": "p", "activeTasks": [], "standbyTasks": [], "warmupTasks": []}
+    ask(connection, "StreamsGroupHeartbeat", 0, memberEpoch=0, **member, **first)
+    ask(connection, "StreamsGroupHeartbeat", 0, memberEpoch=-1, rebalanceTimeoutMs=-1, topology=None, **member)
+
+
+@case(seconds=300, needs=())
+def streams_groups() -> None:
+    groups = [f"app{n}" for n in range(500)]
+    with cluster() as source, cluster() as target, folder_backup() as backup:
+        create_topics(source, ["orders"], 10)
+        source.commit("first", "orders", 0)
+        with wire.Connection(source.bootstrap) as connection:
+            for group in groups:
+                join_and_leave_streams_group(connection, group)
+                commit(connection, group, "orders", range(10), metadata=40)
+
+        there_and_back(backup, source, target)
+        with wire.Connection(target.bootstrap) as connection:
+            join_and_leave_streams_group(connection, groups[0])
+        equal(offsets_of(target, *groups), offsets_of(source, *groups), "the offsets")
+
+
 # ---- what the controller keeps ----
 
 

@@ -8,14 +8,15 @@ import tempfile
 import unittest.mock
 from collections.abc import Callable, Iterator
 
-from lib import clouds, lake, s3, tiering
+from lib import clouds, lake, records, s3, tiering
 from lib.backups import Backup, cluster
 from lib.case import case, check, equal, main, wait_for
 from lib.clouds import AzureMock, CloudMock, GoogleMock
 from lib.connect import PLAIN_JSON, ConnectNode
-from lib.nodes import Nodes
+from lib.nodes import BOTH, Nodes
 from lib.sinks import KEEP, produce, wait_committed
 from lib.tiering import Partition, tiered
+from link_cli import TARGET_ID, command
 
 HINT = "kafka/t/metadata/version-hint.text"
 EXPIRING = {"iceberg.tables.auto-create-props.history.expire.max-snapshot-age-ms": 1, "iceberg.maintenance.interval-ms": 200}
@@ -164,6 +165,37 @@ def a_broker_can_move_although_its_heartbeats_stay() -> None:
 
             requests_of_one_beat()
             equal(requests_of_one_beat(), ["put", "delete", "list"], "the requests of a heartbeat behind three pages of old ones")
+
+
+@case(seconds=300, needs=())
+def a_mirror_is_cut_although_its_segments_stay() -> None:
+    def write(partition: Partition, tag: bytes, count: int) -> list[bytes]:
+        values = [b"%-400s" % (b"%s %d" % (tag, n)) for n in range(count)]
+        for value in values:
+            partition.produce(records.batch([value]))
+        return values
+
+    def has_cut_records() -> bool:
+        return any(b"lost" in body for body in list(mock.objects.values()))
+
+    with GoogleMock() as mock, Nodes(BOTH, cluster_id=TARGET_ID) as standby:
+        mock.is_locked = lambda _: True
+        with tiered_in(mock) as (nodes, partition):
+            command(standby[1], "link", "create", "dr", "--from", nodes[1].bootstrap)
+            mirror = Partition.existing(standby)
+            wait_for(lambda: mirror.offset(-1) == 5, "the first copy", 120)
+            command(standby[1], "link", "failover", "dr")
+            values = [tiering.value_of(n) for n in range(5)] + write(mirror, b"standby", 8)
+            write(partition, b"lost", 6)
+            partition.wait_until(localStartOffset=10)
+
+            command(standby[1], "link", "reverse", "dr", "--yes")
+            wait_for(lambda: partition.offset(-1) == len(values), "the old source to follow", 120)
+            wait_for(lambda: partition.tier().get("localStartOffset", 0) >= 5, "a local start behind the cut", 60)
+            equal((partition.read(), has_cut_records()), (dict(enumerate(values)), True), "the records, and whether the cut ones stay")
+
+            mock.is_locked = lambda _: False
+            wait_for(lambda: not has_cut_records(), "the cut records to go when their locks end", 60)
 
 
 # ---- sinks ----
