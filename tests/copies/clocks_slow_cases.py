@@ -57,10 +57,11 @@ class History:
             equal(self.restore_until(moment, run), list(range(n + 1)), f"the records up to the moment {n}")
 
 
-def redate(backup: Backup, old_ms: int, new_ms: int, is_witnessed: bool = False) -> None:
-    """Makes a point what an earlier release would have written at that time, or this one in a cluster with that time."""
+def redate(backup: Backup, old_ms: int, new_ms: int, is_witnessed: bool = False, taken_ms: int = 0) -> None:
+    """Makes a point what an earlier release would have written at that time, or this one in a cluster with that time, or with `taken_ms`."""
     path = next(path for path in backup.files("points/*") if json.loads(path.read_text())["time_ms"] == old_ms)
-    text = re.sub(r'"time_ms":\d+(,"taken_ms":\d+)?', f'"time_ms":{new_ms}' + f',"taken_ms":{new_ms}' * is_witnessed, path.read_text(), count=1)
+    dates = f'"time_ms":{new_ms}' + f',"taken_ms":{taken_ms or new_ms}' * is_witnessed
+    text = re.sub(r'"time_ms":\d+(,"taken_ms":\d+)?', dates, path.read_text(), count=1)
     path.unlink()
     name = time.strftime(f"%Y-%m-%dT%H-%M-%S.{new_ms % 1000:03}Z.json", time.gmtime(new_ms // 1000))
     path.with_name(name).write_text(text[:11] + hashlib.sha256(text[75:].encode()).hexdigest() + text[75:])
@@ -210,6 +211,37 @@ def a_point_that_was_only_named_after_the_last_one_has_no_time() -> None:
 
 
 @case(needs=())
+def a_cluster_whose_clock_was_behind_once_ages_no_point() -> None:
+    def story(history: History) -> None:
+        second, third = history.step(), history.step()
+        redate(history.backup, third, second + 1, True, third - YEAR * 1000)
+        history.step()
+        equal(history.backup.run("prune", "--older-than", "30d")["deleted_points"], 0, "the points that are pruned")
+        history.check_every_moment()
+
+    with_history(story)
+
+
+@case(needs=())
+def points_that_were_always_dated_a_little_ahead_of_the_store_count() -> None:
+    def story(history: History) -> None:
+        history.step()
+        after_second = next_ms()
+        history.source.delete("orders")
+        history.source.create("other")
+        history.backup.create(history.source, "--accept-smaller")
+
+        for point in history.backup.run("list"):
+            redate(history.backup, point["time_ms"], point["time_ms"])
+        for path in history.backup.files("points/*"):
+            os.utime(path, (time.time() - 300, time.time() - 300))
+        history.backup.restore(history.source, "--until", after_second, "--topics", "orders", "--inexact")
+        equal(history.source.values("orders"), [b"0", b"1"], "the records of the topic that the last point lacks")
+
+    with_history(story)
+
+
+@case(needs=())
 def a_point_that_is_later_than_it_says_is_noticed() -> None:
     def story(history: History) -> None:
         first = history.backup.run("list")[0]["time_ms"]
@@ -217,7 +249,7 @@ def a_point_that_is_later_than_it_says_is_noticed() -> None:
         second = history.step()
         redate(history.backup, second, second - 8 * HOUR * 1000)
         history.restore_until(second - HOUR * 1000)
-        history.backup.said("it has later records")
+        history.backup.said("has later records")
 
     with_history(story)
 

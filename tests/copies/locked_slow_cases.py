@@ -84,7 +84,8 @@ def a_run_that_cannot_be_revoked_keeps_its_base() -> None:
         mock.objects[f"p/runs/1-{base}"] = b"elsewhere 1"
 
         mock.faults_of["delete"] = [lambda _: s3.error(403, "RetentionPolicyNotMet")]
-        equal(backup.run("prune", "--keep", 1)["deleted_points"], 0, "the points that go while the run may continue")
+        pruned = backup.run("prune", "--keep", 1)
+        equal((pruned["deleted_points"], pruned["locked_points"]), (0, 1), "the points that go and stay while the run may continue")
         equal(backup.run("prune", "--keep", 1)["deleted_points"], 1, "the points that go once it is revoked")
 
 

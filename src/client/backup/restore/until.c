@@ -20,6 +20,7 @@
 #include "base/time/parse.h"
 #include "client/backup/naming.h"
 #include "client/backup/restore/schemas.h"
+#include "client/cluster_clock.h"
 #include "kafka/record/batch.h"
 
 enum {
@@ -490,17 +491,19 @@ int until_check_moved_ends(struct backup *backup, const struct plan *plan, struc
 /* ---- a point that may be later than it says ---- */
 
 void until_warn_of_late_records(struct backup *backup, const struct plan *plan) {
-    if (plan->options->until_ms < 0 || plan->point.is_witnessed || is_before_all_points(plan)) return;
+    if (plan->options->until_ms < 0 || is_before_all_points(plan)) return;
 
-    struct naming naming = {backup,
-                            "the point before that time was dated by the machine that made it, whose clock "
-                            "may have been behind: it has later records, which are restored, in these logs"};
+    /* The cluster's clock can be wrong too, but those of producers always differ a little from it. */
+    int64_t late_ms = plan->options->until_ms + (plan->point.is_witnessed ? CLUSTER_CLOCK_TOLERATED_MS : 0);
+    struct naming naming = {
+        backup, "the clock that dated the point before that time may have been behind, or "
+                "that of a producer ahead: the point has later records, which are restored, in these logs"};
     for (const struct plan_log *log = plan->logs; log < plan->logs + plan->logs_n; log++) {
         const struct plan_piece *last = NULL;
         point_each (piece, &log->pieces) {
             if (!piece->may_cut && piece->len) last = piece;
         }
-        if (last && last->last_ms > plan->options->until_ms)
+        if (last && last->last_ms > late_ms)
             naming_add(&naming, "'%s' partition %d", log->saved->name, log->partition);
     }
     naming_flush(&naming);

@@ -1,12 +1,14 @@
 #include "client/backup/store/dates.h"
 
 #include "base/err.h"
+#include "base/io/clock.h"
 #include "client/cluster_clock.h"
 
 struct date {
     int64_t ms;
-    bool is_known; /* false: `ms` says nothing */
+    bool is_known; /* false: `ms` says nothing, unless it was stored early */
     bool is_witnessed;
+    int64_t stored_early_ms; /* not 0: it was in the store then, so it is from between that time and `ms` */
 };
 
 /* Does its name only follow that of the point before? */
@@ -20,13 +22,26 @@ static int note_written_ms(void *written_ms, const struct object_entry *entry) {
 }
 
 /* Copying a store only makes its objects younger, so this never doubts a point for having been copied. */
-static int check_stored_early(struct backup *backup, int64_t time_ms, bool *is_early) {
+static int check_stored_early(struct backup *backup, int64_t time_ms, int64_t *early_ms) {
     char name[CATALOG_NAME_MAX];
     int64_t written_ms = 0;
     int err = object_store_list(backup->store, catalog_point_name(time_ms, name), OBJECT_LIST_ALL,
                                 note_written_ms, &written_ms, &backup->main.error);
-    *is_early = written_ms > 0 && written_ms < time_ms - CLUSTER_CLOCK_TOLERATED_MS;
+    *early_ms = written_ms > 0 && written_ms < time_ms - CLUSTER_CLOCK_TOLERATED_MS ? written_ms : 0;
     return backup_store_done(&backup->main, err);
+}
+
+/* The cluster has dated this point before an earlier one, so its clock was wrong at one of the two runs. The
+ * date counts only if the earlier point is shown to be the wrong one. */
+static int check_witness(struct backup *backup, const struct catalog *catalog, int index, struct date *date) {
+    int first = index;
+    while (is_pushed(catalog, first)) first--;
+
+    int64_t early_ms;
+    int status = check_stored_early(backup, catalog->at[first], &early_ms);
+    date->is_known = early_ms || catalog->at[first] > clock_wall_ms() + CLUSTER_CLOCK_TOLERATED_MS;
+    date->is_witnessed = date->is_known;
+    return status;
 }
 
 static int read_date(struct backup *backup, const struct catalog *catalog, int index, struct date *date) {
@@ -38,11 +53,14 @@ static int read_date(struct backup *backup, const struct catalog *catalog, int i
 
     /* Whoever needs such a point reports it. */
     if (err == OE_CORRUPT || err == OE_NOTFOUND) return 0;
-    if (err || date->is_witnessed) return backup_store_done(&backup->main, err);
+    if (err) return backup_store_done(&backup->main, err);
 
-    bool is_early;
-    int status = check_stored_early(backup, date->ms, &is_early);
-    date->is_known = !is_early && !is_pushed(catalog, index);
+    bool has_gone_back =
+        is_pushed(catalog, index) && date->ms < catalog->at[index] - CLUSTER_CLOCK_TOLERATED_MS;
+    if (date->is_witnessed) return has_gone_back ? check_witness(backup, catalog, index, date) : 0;
+
+    int status = is_pushed(catalog, index) ? 0 : check_stored_early(backup, date->ms, &date->stored_early_ms);
+    date->is_known = !date->stored_early_ms && !is_pushed(catalog, index);
     return status;
 }
 
@@ -70,14 +88,16 @@ int dates_find_around(struct backup *backup, const struct catalog *catalog, int6
     int64_t ceiling_ms = INT64_MAX; /* the earliest date of the points that follow */
     for (int i = end; i >= 0; next = date, i--) {
         if (i < end && read_date(backup, catalog, i, &date)) return BACKUP_FAILED;
-        if (!date.is_known) continue;
+        if (!date.is_known && !date.stored_early_ms) continue;
         if (date.ms <= time_ms) {
             around->before = i;
             break;
         }
 
         bool has_pushed_next = !date.is_witnessed && !next.is_known && is_pushed(catalog, i + 1);
-        if (!has_pushed_next && date.ms - CLUSTER_CLOCK_TOLERATED_MS <= ceiling_ms) around->after = i;
+        bool is_surely_later = date.is_known || date.stored_early_ms > time_ms;
+        if (is_surely_later && !has_pushed_next && date.ms - CLUSTER_CLOCK_TOLERATED_MS <= ceiling_ms)
+            around->after = i;
         if (date.ms < ceiling_ms) ceiling_ms = date.ms;
     }
 

@@ -7,12 +7,13 @@
  *
  *   the point                                                         because
  *   has only a name, one millisecond after that of the point before   the run's own time was earlier still
- *   has only a name, and was in the store before that time            its clock was ahead
+ *   was dated before an earlier one that is not shown to be wrong     the cluster's clock may have lagged
+ *   has only a name, and was in the store before that time            its clock or the store's was wrong
  *   has only a name, and the next point is of the first kind          one of the two clocks was wrong
  *   has a later time than a point that follows it                     likewise
  *
- * The last two are certainly not later than they say. Leaving a point out is safe: the next one has its
- * records. The owner's thread. */
+ * The last three are certainly not later than they say. A point that is left out may have records that the
+ * next one lacks, so a restore warns. The owner's thread. */
 #ifndef OTTLA_CLIENT_BACKUP_STORE_DATES_H
 #define OTTLA_CLIENT_BACKUP_STORE_DATES_H
 

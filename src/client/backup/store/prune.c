@@ -62,7 +62,8 @@ struct prune {
     struct catalog catalog, old; /* all points; those to delete */
     int marked_points;           /* kept points whose objects have been marked as needed */
     struct coverage coverage;
-    int64_t all_keys_ms; /* the last point that lacks no key of a compacted topic */
+    int64_t all_keys_ms;    /* the last point that lacks no key of a compacted topic */
+    bool has_locked_marker; /* of a run that looks dead, and cannot be revoked */
 };
 
 static bool is_accounted_for(const struct stored_object *object) {
@@ -178,6 +179,7 @@ static int respect_runs(struct prune *prune, int64_t *keep_from_ms) {
 
         vec_each (object, &prune->objects) object->is_needed |= object->run_id == run->id;
         if (run->base_ms < *keep_from_ms) *keep_from_ms = run->base_ms;
+        prune->has_locked_marker |= looks_dead;
         if (!looks_dead)
             backup_warn(backup, "a backup is running, or has left its marker within the last hour: the "
                                 "objects that it needs are kept");
@@ -361,7 +363,10 @@ static int choose_old_points(struct prune *prune, int64_t keep_from_ms, struct b
     int expired, status = count_expired_points(prune, &expired);
     if (status) return status;
 
-    while (expired > 0 && catalog->at[expired - 1] >= keep_from_ms) expired--;
+    while (expired > 0 && catalog->at[expired - 1] >= keep_from_ms) {
+        pruned->locked_points += prune->has_locked_marker;
+        expired--;
+    }
     for (int i = 0; i < catalog->n && !status; i++)
         status = read_point(prune, catalog->at[i], i >= expired, &prune->coverage);
 
