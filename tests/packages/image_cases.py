@@ -409,6 +409,18 @@ def a_compose_file_for_bitnamis_image() -> None:
 
 
 @case(needs=())
+def a_stray_variable_of_bitnami_changes_only_its_setting() -> None:
+    with container() as one:
+        command = one.command(["/etc/kafka/docker/settings"], {"KAFKA_PROCESS_ROLES": "broker", "KAFKA_CFG_NUM_PARTITIONS": "3"})
+        settings = run(command)
+        check("num.partitions=3" in settings and "replication.factor" not in settings, settings)
+
+        leave_data(one, "/var/lib/kafka/data/kafka-logs")
+        run(one.command(["/etc/kafka/docker/settings"], {"KAFKA_CFG_LOG_DIRS": "/tmp/elsewhere"}), status=1)
+        run(one.command(["/etc/kafka/docker/settings"], {"KAFKA_CFG_LOG_DIRS": "/tmp/elsewhere", "KAFKA_LOG_DIRS": "/tmp/elsewhere"}))
+
+
+@case(needs=())
 def bitnamis_logins() -> None:
     protocols = "CONTROLLER:SASL_PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT,EXTERNAL:SASL_PLAINTEXT"
     with container() as one:

@@ -5,7 +5,7 @@
 function is_bitnami_variable(name) {
     sub(/\.file$/, "", name)
     return name ~ /^(client|inter\.broker|controller)\.(user|password)s?$|^tls\.|^certificate\.password$|^client\.listener\.name$/ ||
-           name ~ /^(enable\.kraft|kraft\.cluster\.id|initial\.controllers)$|\.command$/
+           name ~ /^(enable\.kraft|(kraft\.)?cluster\.id|initial\.controllers)$|\.command$/
 }
 
 # NAME_FILE names a file with the value, as for Docker's secrets.
@@ -23,7 +23,7 @@ function set_from_command(name,  command, line) {
     if (command != "" && (command | getline line) > 0) all[name] = line
 }
 
-# Returns whether there are any. KAFKA_A counts more than KAFKA_CFG_A.
+# Returns whether there are any. KAFKA_A counts more than KAFKA_CFG_A. `from_bitnami` gets the settings that are taken.
 function take_bitnami_variables(  name, given, key, has_any) {
     for (name in all) given[name] = all[name]
     for (name in given) {
@@ -34,7 +34,10 @@ function take_bitnami_variables(  name, given, key, has_any) {
         key = substr(name, 5)
         sub(/\.sasl\.ssl\./, ".sasl_ssl.", key) # a listener's name
         sub(/\.sasl\.plaintext\./, ".sasl_plaintext.", key)
-        if (!(key in given) && key !~ /^zookeeper\./) all[key] = given[name]
+        if (key in given) continue
+
+        from_bitnami[key] = 1
+        if (key !~ /^zookeeper\./) all[key] = given[name]
     }
     if (!has_any) return 0
 
@@ -44,6 +47,17 @@ function take_bitnami_variables(  name, given, key, has_any) {
     set_from_command("broker.id")
     set_from_command("controller.quorum.voters")
     return 1
+}
+
+# A stray KAFKA_CFG_ variable in a file for another image must not bring Bitnami's defaults, such as one replica for offsets.
+function is_written_for_bitnami() { return "process.roles" in from_bitnami || "listeners" in from_bitnami || "zookeeper.connect" in from_bitnami }
+
+# Earlier versions of this image ignored Bitnami's variables and files, and had the data in the volume.
+function check_bitnami_log_dir(  named) {
+    named = effective("log.dirs") != "" ? effective("log.dirs") : effective("log.dir") != "" ? effective("log.dir") : "/tmp/kafka-logs"
+    sub(/ *,.*/, "", named)
+    if (!is_file(named "/meta.properties") && is_file(VOLUME "/kafka-logs/meta.properties"))
+        refuse_other_data(VOLUME "/kafka-logs", named)
 }
 
 # ---- TLS ----

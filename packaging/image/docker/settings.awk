@@ -120,6 +120,11 @@ function find_other_data(chosen,  command, path, found) {
 }
 
 # An empty cluster beside the data would look like the loss of all topics.
+function refuse_other_data(other, chosen) {
+    refuse(other " has the data of a Kafka node, and " chosen " has none. To use that data, set KAFKA_LOG_DIRS=" other \
+           ". For a new cluster, set KAFKA_LOG_DIRS=" chosen ".")
+}
+
 function default_log_dir(in_tmp,  chosen, other) {
     chosen = choose_log_dir(in_tmp)
     other = find_other_data(chosen)
@@ -128,8 +133,7 @@ function default_log_dir(in_tmp,  chosen, other) {
     if (is_file(chosen "/meta.properties") || is_directory(in_tmp))
         print "warning: the node uses " chosen ", but " other " has data, too. Set KAFKA_LOG_DIRS to choose." > "/dev/stderr"
     else
-        refuse(other " has the data of a Kafka node, and " chosen " has none. To use that data, set KAFKA_LOG_DIRS=" other \
-               ". For a new cluster, set KAFKA_LOG_DIRS=" chosen ".")
+        refuse_other_data(other, chosen)
     return chosen
 }
 
@@ -305,7 +309,9 @@ BEGIN {
     read_file(mounted)
     needs_default_file = !has_file && !has_variables() && !is_bitnami
     if (needs_default_file) use_default_file()
+    is_dir_from_bitnami = "log.dirs" in from_bitnami || (value("log.dirs") == "" && ("log.dir" in from_bitnami || (has_file && mounted ~ /bitnami/)))
     set_log_dirs(needs_default_file)
+    if (is_dir_from_bitnami) check_bitnami_log_dir()
     set_stores()
 
     is_alone = !has_file && value("process.roles") == ""
@@ -315,7 +321,7 @@ BEGIN {
         if (is_alone) serve_default_port()
     }
     if (is_alone) stand_alone()
-    if (is_bitnami && !has_file) add_bitnami_settings()
+    if (is_written_for_bitnami() && !has_file) add_bitnami_settings()
     if (!("ottla.http.listeners" in in_file)) standard("ottla.http.listeners", "HTTP://" health_host() ":" health_port)
 
     if (wanted == "format-options") print_format_options()
