@@ -35,33 +35,36 @@ spec:
           {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (fromYaml $labels)) }}
           {{- if eq .Values.antiAffinity "required" }}
           requiredDuringSchedulingIgnoredDuringExecution: {{- list $term | toYaml | nindent 12 }}
-          {{- else }}
+          {{- end }}
+          {{- if or (ne .Values.antiAffinity "required") (eq .Values.racks "zone") }}
           preferredDuringSchedulingIgnoredDuringExecution:
+          {{- end }}
+            {{- if ne .Values.antiAffinity "required" }}
             - weight: 100
               podAffinityTerm: {{- toYaml $term | nindent 16 }}
-          {{- end }}
+            {{- end }}
+            {{- if eq .Values.racks "zone" }}
+            # The quorum survives a zone only if the controllers are spread, too. A strict rule would keep pods pending whose volumes
+            # already share a zone; `ottla cluster health` reports that. A second spread constraint would replace the first in a patch.
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels: {{- $labels | nindent 20 }}
+                  matchExpressions:
+                    - key: statefulset.kubernetes.io/pod-name
+                      operator: In
+                      values:
+                        {{- range until (int .Values.controllers) }}
+                        - {{ $.Release.Name }}-{{ . }}
+                        {{- end }}
+            {{- end }}
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: {{ eq .Values.racks "zone" | ternary "DoNotSchedule" "ScheduleAnyway" }}
           labelSelector:
             matchLabels: {{- $labels | nindent 14 }}
-        {{- if eq .Values.racks "zone" }}
-        # The quorum survives a zone only if the controllers are spread, too. Kubernetes allows just one strict rule for a key. Nor could
-        # this one be strict: it would keep pods pending whose volumes already share a zone. `ottla cluster health` reports that.
-        - topologyKey: topology.kubernetes.io/zone
-          maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {{- $labels | nindent 14 }}
-            matchExpressions:
-              - key: statefulset.kubernetes.io/pod-name
-                operator: In
-                values:
-                  {{- range until (int .Values.controllers) }}
-                  - {{ $.Release.Name }}-{{ . }}
-                  {{- end }}
-        {{- end }}
       containers:
         - name: ottla
           {{- include "ottla.container" . | nindent 10 }}
