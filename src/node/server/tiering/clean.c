@@ -182,18 +182,22 @@ static int delete_obsolete(struct tiering *t, struct tier *tier, const struct ti
     }
 
     int err = obsolete.n ? tiering_await_controller(t, problem) : 0;
-    for (int i = 0; i < obsolete.n && !err; i++) {
+
+    /* Behind a segment that a retention policy locks, all are younger. But a hold may be on single ones. */
+    enum { LOCKED_MOST = 8 };
+    int locked = 0;
+    for (int i = 0; i < obsolete.n && !err && locked < LOCKED_MOST; i++) {
         const struct remote_found *segment = &obsolete.at[i];
         ASSERT(segment->end_offset < view->log.start || segment->state != REMOTE_COPY_FINISHED);
         err = tier_still_leads(tier, view) ? tiering_delete_segment(t, &tier->stored, segment, problem)
                                            : OE_NOT_LEADER;
+        locked += err == OE_EXISTS;
+        if (err == OE_EXISTS) err = 0;
     }
 
-    /* The segments behind a locked one are younger. */
-    bool is_locked = err == OE_EXISTS;
-    *more |= !is_locked && totals.obsolete_count > obsolete.n;
+    *more |= locked < LOCKED_MOST && totals.obsolete_count > obsolete.n;
     vec_free(&obsolete);
-    return is_locked ? 0 : err;
+    return err;
 }
 
 enum outcome tier_clean(struct tier_job *job) {
