@@ -162,6 +162,13 @@ static int find_schema(struct key_identifier *identifier, int32_t id, const stru
     int err = read_registry(identifier, task->hold_registry(task), &registry, error);
     if (!err && registry) *schema = learn_schema(identifier, registry, id);
     if (!err && !*schema) *foreign = id;
+
+    /* The converter has read the keys of new records, so this one is in the table. */
+    if (!err && !*schema && registry && task->pipeline.has_registered_keys)
+        task->warn(task,
+                   "Keys with the schema id %d are compared as bytes, because the registry no longer has it. "
+                   "Updates with another id become second rows: register that schema again with its id.",
+                   id);
     registry_release(registry);
     task->release_registry(task);
     return err;

@@ -130,6 +130,9 @@ int iceberg_writer_tick(struct iceberg_writer *writer, struct connect_error *err
     if (writer->table.keys) key_identifier_expect_new_schemas(writer->table.keys);
     if (!writer->must_seek) take_task_positions(writer);
     int err = clock_mono_ms() >= writer->due_ms ? iceberg_writer_commit(writer, error) : 0;
+
+    /* The commit may have read the registry, long before the next records arrive. */
+    if (writer->table.keys) key_identifier_expect_new_schemas(writer->table.keys);
     if (err) return err;
 
     for (int i = 0; writer->must_seek && i < writer->partitions_n; i++)

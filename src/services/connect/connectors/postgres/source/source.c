@@ -430,7 +430,10 @@ static int poll_stream(struct source *source, struct source_batch *batch, int wa
     int rc = cdc_stream_poll(stream, batch, wait_ms, &is_to_store, error);
     if (stream->changes.is_history_lost && recovers_by_snapshot(&source->settings))
         return request_snapshot(source, batch, error);
-    if (!rc) rc = cdc_changes_check_dropped(&stream->changes, &batch->wants_restart, error);
+
+    /* In that mode a restart would send all tables again. */
+    bool may_restart = source->settings.snapshot_mode != CDC_SNAPSHOT_ALWAYS;
+    if (!rc && may_restart) rc = cdc_changes_check_dropped(&stream->changes, &batch->wants_restart, error);
     if (rc) return rc;
     is_to_store |= batch->wants_restart; /* or the next instance would come by the same tables */
 
