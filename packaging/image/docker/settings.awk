@@ -144,7 +144,7 @@ function set_log_dirs(is_default_file) {
     if (effective("log.dirs") == "/tmp/kraft-combined-logs") {
         all["log.dirs"] = default_log_dir(is_default_file && is_directory("/tmp/kafka-logs") ? "/tmp/kafka-logs" : "/tmp/kraft-combined-logs")
     } else if (effective("log.dirs") == "" && effective("log.dir") == "") {
-        if (!has_file) all["log.dirs"] = default_log_dir("/tmp/kafka-logs")
+        if (!has_file || mounted ~ /bitnami/) all["log.dirs"] = default_log_dir("/tmp/kafka-logs")
         else if (is_directory(VOLUME "/kafka-logs")) warn_of_log_dir("/tmp/kafka-logs", "server.properties has no log.dirs")
     }
 }
