@@ -63,7 +63,7 @@ struct prune {
     int marked_points;           /* kept points whose objects have been marked as needed */
     struct coverage coverage;
     int64_t all_keys_ms;    /* the last point that lacks no key of a compacted topic */
-    bool has_locked_marker; /* of a run that looks dead, and cannot be revoked */
+    bool has_locked_marker; /* a run looks dead, but cannot be revoked */
 };
 
 static bool is_accounted_for(const struct stored_object *object) {
