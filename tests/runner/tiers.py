@@ -8,7 +8,7 @@ The quick tier keeps its length as tests are added, because it has a budget (che
 from runner import times
 
 QUICK_BUDGET = 780  # seconds of processor time, by tests/times; two cores have 1,200 in ten minutes
-QUICK_CPU, QUICK_WALL = 3.7, 40  # seconds; a test that takes more is slow
+QUICK_CPU, QUICK_WALL = 3.3, 40  # seconds; a test that takes more is slow
 QUICK_FIXTURES = {"broker", "python", "librdkafka"}  # the others start a JVM, or build a client in another language
 JVM_FIXTURES = {"reference", "java"}  # their processor time is not in tests/times
 WAITING_WALL, WAITING_RATIO = 2, 6  # a test mostly waits if it takes this many seconds, and this many times its processor time
