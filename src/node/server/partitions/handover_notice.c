@@ -35,7 +35,10 @@ static void review_replica(const struct node *n, const struct image_delta *delta
     const struct partition *p = topic_partition(t, replica->index);
     struct ranking now = ranking_of_topic(delta->after, t), before = ranking_of_topic(delta->before, t);
     int32_t preferred = p ? ranking_best(&now, p->replicas, p->replicas_n) : NO_LEADER;
-    if (!p || p->leader != n->id || preferred == n->id) {
+
+    /* A replica that has lost its leadership may take records until its new role has been applied. */
+    if (!p || p->leader != n->id) return;
+    if (preferred == n->id) {
         replica->handover_until_ms = 0;
         return;
     }
