@@ -47,6 +47,12 @@ def cut_power_under_load(disk: Disk, node: Broker, sent: dict[tuple[str, int], l
     return confirmed
 
 
+def read_to_the_end(c: wire.Connection, topic: str, partition: int = 0) -> list[bytes]:
+    """With a new last record, because after a start the high watermark of a log that flushes waits for the disk."""
+    await_produce(c, topic, b"last", partition)
+    return values(c, topic, partition)
+
+
 def power_is_cut(disk: Disk) -> None:
     """Segments roll, topics come and go, and the journal is trimmed meanwhile. A log that flushes keeps all that it has acknowledged. Any
     other keeps a beginning of its records."""
@@ -64,12 +70,12 @@ def power_is_cut(disk: Disk) -> None:
             confirmed = cut_power_under_load(disk, node, sent)
 
             with wire.Connection(node.start().bootstrap) as c:
-                equal(values(c, f"new-{cut}"), [b"first"], "the topic that was created just before")
+                equal(read_to_the_end(c, f"new-{cut}"), [b"first", b"last"], "the topic that was created just before")
                 for log, records in sent.items():
-                    kept = values(c, *log)
+                    *kept, last = read_to_the_end(c, *log)
                     check(kept == records[: len(kept)], f"{log} has records that were not sent, after cut {cut}")
                     check(log[0] == "cached" or len(kept) >= confirmed[log], f"{log} has lost acknowledged records in cut {cut}")
-                    sent[log] = kept
+                    sent[log] = [*kept, last]
 
         check(node.stop(), "no clean stop")
         said = node.log_tail(100000)

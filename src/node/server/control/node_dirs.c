@@ -246,7 +246,7 @@ static void warn_of_unsupported_file_systems(const struct directories *d) {
         if (system.traits & FS_IS_SUPPORTED) continue;
 
         const char *risk = system.traits & FS_IS_MEMORY
-                               ? "its records are lost when the machine stops"
+                               ? "its records end when the machine stops"
                                : "ottla is not tested there, and may not survive a crash or a full disk";
         LOG_WARN("storage", "%s is on %s, which is not supported: %s. Use ext4, XFS or btrfs", x->path,
                  system.name, risk);
