@@ -35,7 +35,7 @@
 #                            every kind of reader) or SWEEP=hidden (migrations of hidden columns): tests/sweeps
 #   make search              new seeds of the simulator and the sweeps, on a frozen copy and at low priority, until Ctrl-C or for MINUTES;
 #                            it continues where it was, and adds what fails to tests/open-failures (tests/search/README.md)
-#   make soak                whether costs grow with what has come and gone; then one node under load for MINUTES (30)
+#   make soak                one node under load for MINUTES (30); then whether costs grow with what has come and gone
 #   make fuzz                fuzz each target for SECONDS=60; TARGETS="tests/fuzz/fuzz_messages.c": only these
 #   make reference           write the generated pages of docs/reference again: settings, metrics, commands, routes, alert rules
 #   make install             build/ottla, manual pages, Tab completion, a systemd unit; PREFIX=/usr/local, DESTDIR=
@@ -205,8 +205,8 @@ search: program sql-if-possible deps-test
 	@tests/search/run --build $(B) $(if $(MINUTES),--minutes $(MINUTES)) $(SEARCH)
 
 soak: build sql
-	@tests/soak/lifetimes/run
 	@tests/soak/run $(if $(MINUTES),--minutes $(MINUTES)) $(SOAK)
+	@tests/soak/lifetimes/run
 
 fuzz: deps-build deps-check
 	@tests/fuzz/run $(SECONDS) $(TARGETS)

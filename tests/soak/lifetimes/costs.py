@@ -109,6 +109,8 @@ def of_internal_topics(at: Installation) -> Costs:
     for topic in topics:
         if topic["name"].startswith("_") and topic["name"] != "__remote_log_metadata":  # that one has no keys, and is replayed
             keys = [live_keys(at, topic["name"], p["partitionIndex"], p["leaderId"]) for p in topic["partitions"]]
+            if topic["name"] == "__share_group_state":  # an update has no tombstone, and ends with its snapshot
+                keys = [{key for key in some if key.startswith(b"\0\0")} for some in keys]
             names = (repr(key)[2:40] for some in keys for key in some if not key.startswith(KEPT_BY_COUNT))
 
             # The registry never forgets that a subject was deleted, as Confluent's does not.

@@ -32,6 +32,7 @@ SETTINGS = {
     "share.coordinator.state.topic.num.partitions": 1,
     "rlmm.config.remote.log.metadata.topic.num.partitions": 1,
     "group.initial.rebalance.delay.ms": 0,
+    "group.share.assignment.interval.ms": 0,
     "auto.create.topics.enable": "false",
     "log.initial.task.delay.ms": 0,
     "log.cleaner.min.cleanable.ratio": 0,

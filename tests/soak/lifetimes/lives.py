@@ -192,7 +192,10 @@ def share_groups(at: Installation, numbers: range) -> None:
     topic_id = at.admin("Metadata", 12, topics=[{"name": SHARED}])["topics"][0]["topicId"]
     for number in numbers:
         who = {"groupId": f"share-{number}", "memberId": wire_uuid(number)}
-        ask_group(at, "ShareGroupHeartbeat", 1, memberEpoch=0, subscribedTopicNames=[SHARED], **who)
+        answer = ask_group(at, "ShareGroupHeartbeat", 1, memberEpoch=0, subscribedTopicNames=[SHARED], **who)
+        while sum(len(topic["partitions"]) for topic in (answer["assignment"] or {}).get("topicPartitions", ())) < PARTITIONS:
+            answer = ask_group(at, "ShareGroupHeartbeat", 1, memberEpoch=answer["memberEpoch"], **who)
+
         asked = [{"topicId": topic_id, "partitions": [{"partitionIndex": 0}]}]
         at.insist(lambda: at.leader(SHARED), "ShareFetch", 1, shareSessionEpoch=0, maxWaitMs=10, maxRecords=10, batchSize=10, topics=asked, **who)
         ask_group(at, "ShareGroupHeartbeat", 1, memberEpoch=-1, **who)
