@@ -22,7 +22,7 @@ import signal
 import sys
 import time
 
-from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
 COMMIT_SECONDS = 0.3
 
@@ -119,11 +119,19 @@ class Copier(Member):
         self.producer.init_transactions(60)
         super().__init__(bootstrap, group, topic, **{"isolation.level": "read_committed"})
 
+    def produce(self, message):
+        """If the transaction has failed meanwhile, librdkafka only refuses. The next call on the transaction raises the real error."""
+        try:
+            self.producer.produce(self.to, message.value(), partition=message.partition())
+        except KafkaException as e:
+            if e.args[0].code() != KafkaError._STATE:
+                raise
+
     def transaction(self, messages):
         self.producer.begin_transaction()
         ends = {}
         for m in messages:
-            self.producer.produce(self.to, m.value(), partition=m.partition())
+            self.produce(m)
             ends[m.partition()] = m.offset() + 1
         if random.random() < 0.1:
             self.producer.abort_transaction(60)
