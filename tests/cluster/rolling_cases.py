@@ -11,8 +11,9 @@ from lib import tiering, wire
 from lib.broker import free_port
 from lib.case import case, case_folder, check, equal, main, run
 from lib.links import Cluster
+from rolling_connectors import FileSource, HttpSink, IcebergSink, ObjectSink, PostgresSink, PostgresSource, Scheduler
 from rolling_sites import Sites, programs, starting_with
-from rolling_work import Chores, start_flows
+from rolling_work import Chores, Collector, ConsumerGroup, ContinuousQuery, Flow, IncomingLink, OutgoingLink, Replication, ShareGroup, TieredStorage
 
 REFUSALS = ("an API that is not served", "a version that is not served", "a request that does not decode", "in an Envelope cannot be decoded")
 
@@ -56,6 +57,13 @@ def commands_ask_the_nodes_of_either_release() -> None:
     old, new = programs()
     equal(wanted - own_requests_answered(old, new), set(), "what new commands have not asked an old node")
     equal(wanted - own_requests_answered(new, old), set(), "what old commands have not asked a new node")
+
+
+def start_flows(sites: Sites) -> list[Flow]:
+    replication = Replication(sites)
+    readers = ConsumerGroup, ShareGroup, ContinuousQuery, OutgoingLink, HttpSink, ObjectSink, IcebergSink, PostgresSink
+    others = FileSource, PostgresSource, Scheduler, Collector, IncomingLink, TieredStorage
+    return [replication, *(kind(sites, replication.feeder) for kind in readers), *(kind(sites) for kind in others)]
 
 
 @case(seconds=3600, needs=("python",), alone=True)

@@ -13,6 +13,7 @@ from lib.broker import free_port, ottla_binary
 from lib.case import Skip, case_folder, check, run, wait_for
 from lib.links import Cluster
 from lib.nodes import BOTH, Node
+from lib.postgres import Postgres
 from lib.receiver import Receiver
 from net import Unavailable
 
@@ -48,6 +49,7 @@ class Sites:
 
         roles = ("controller", BOTH, BOTH, "broker")
         self.receiver = stack.enter_context(Receiver())
+        self.database = stack.enter_context(Postgres(wal_level="logical", fsync="off"))
         self.web_ports, self.sql_ports = [free_port() for _ in roles], [free_port() for _ in roles]
         services = {
             "ottla.web.listeners": tuple(f"HTTP://127.0.0.1:{port}" if "broker" in role else "" for role, port in zip(roles, self.web_ports)),

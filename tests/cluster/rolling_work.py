@@ -1,10 +1,12 @@
-"""The work that goes on during a rolling upgrade (rolling_cases.py): one class for each client or service.
+"""The work that goes on during a rolling upgrade (rolling_cases.py): one class for each client or service, except for the
+connectors (rolling_connectors.py).
 
 A flow is fed numbered records all the time. What it delivers is read at its target, never from what it says of itself. A chore is
 done once between two restarts. Every flow and chore must work in each mixture of releases."""
 
 import collections
 import importlib
+import itertools
 import json
 import pathlib
 import re
@@ -13,14 +15,12 @@ import urllib.request
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from lib import pgwire, tiering
+from lib import bound, pgwire, tiering
 from lib.case import check, equal, wait_for
-from lib.http_mock import HttpMock, response
 from lib.links import Cluster
 from lib.subjects import Registry, avro
 from rolling_sites import TIMEOUT, Sites
 
-STRINGS = ("key.converter=StringConverter", "value.converter=StringConverter")
 PAUSE = 0.02  # seconds between two records of a flow
 EARLIEST_LOCAL = -4
 # Of the console and the REST proxy, each with a word that it must show.
@@ -228,34 +228,6 @@ class ShareGroup(Reader):
         return self.consumer.poll(0.2)
 
 
-class SinkConnector(Flow):
-    may_repeat = True
-
-    def __init__(self, sites: Sites, orders: Feeder) -> None:
-        self.feeder, self.target = orders, sites.stack.enter_context(HttpMock(lambda _: response(200)))
-        settings = ("connector.class=HttpSink", "topics=orders", f"http.api.url={self.target.url}/", "batch.max.size=500", *STRINGS)
-        sites.old("connector", "create", "courier", *settings)
-
-    def delivered(self) -> list[int]:
-        return numbers_in(request.body for request in list(self.target.requests))
-
-
-class SourceConnector(TopicFlow):
-    def __init__(self, sites: Sites) -> None:
-        path = sites.files / "lines"
-        sites.main.create_topic("lines")
-        super().__init__(FileFeeder(sites, path), sites.main, "lines")
-        sites.old("connector", "create", "scanner", "connector.class=FileStreamSource", "topic=lines", f"file={path}", *STRINGS)
-
-
-class Scheduler(TopicFlow):
-    def __init__(self, sites: Sites) -> None:
-        sites.main.create_topic("jobs")
-        sites.old("connector", "create", "reminder", "connector.class=Scheduler", "topic=jobs", "delay.ms=1000")
-        sites.main.leader("jobs.later")
-        super().__init__(TopicFeeder(sites, sites.main, "jobs.later"), sites.main, "jobs")
-
-
 class ContinuousQuery(TopicFlow):
     def __init__(self, sites: Sites, orders: Feeder) -> None:
         sites.main.create_topic("copies")
@@ -297,10 +269,24 @@ class TieredStorage(TopicFlow):
         return answer["topics"][0]["partitions"][0]["offset"]
 
 
-def start_flows(sites: Sites) -> list[Flow]:
-    replication = Replication(sites)
-    readers = [kind(sites, replication.feeder) for kind in (ConsumerGroup, ShareGroup, SinkConnector, ContinuousQuery, OutgoingLink)]
-    return [replication, *readers, *(kind(sites) for kind in (SourceConnector, Scheduler, IncomingLink, TieredStorage))]
+class Collector(TopicFlow):
+    """Each round the agent is replaced by that of the other release, which continues from the same state."""
+
+    def __init__(self, sites: Sites) -> None:
+        path = sites.files / "application.log"
+        sites.main.create_topic("logs")
+        super().__init__(FileFeeder(sites, path), sites.main, "logs")
+
+        self.words = ["collect", "--topic", "logs", "--state", str(sites.files / "collector"), "-b", sites.bootstrap, str(path)]
+        self.programs = itertools.cycle((sites.old_program, sites.new_program))
+        self.agent = bound.popen([next(self.programs), *self.words])
+        sites.stack.callback(lambda: self.agent.kill())
+
+    def catch_up(self) -> None:
+        super().catch_up()
+        self.agent.terminate()
+        equal(self.agent.wait(TIMEOUT), 0, "the exit status of the collector")
+        self.agent = bound.popen([next(self.programs), *self.words])
 
 
 # ---- chores ----
