@@ -136,7 +136,8 @@ int main(void) {
     }
 
     struct sql_error error;
-    if (sql_engine_open(&(struct sql_engine_limits){INT64_C(256) * MIB, 0, 2}, &engine, &error)) {
+    /* One thread, because ThreadSanitizer misses the atomics that order those of DuckDB. */
+    if (sql_engine_open(&(struct sql_engine_limits){INT64_C(256) * MIB, .threads = 1}, &engine, &error)) {
         print_error("%s\n", error.message);
         return 1;
     }
