@@ -12,7 +12,6 @@ OUTCOMES = {
     "passed": Outcome("passed", True),
     "failed": Outcome("failed", True),
     "difference": Outcome("met a difference that the manual states", True),
-    "race": Outcome("lost a race within the test", True),
     "internals": Outcome("test Java's internals", False),
     "kafka": Outcome("fail on Apache Kafka too", False),
     "disabled": Outcome("are disabled by their authors", False),
@@ -27,8 +26,8 @@ class Exceptions:
             for line in map(str.strip, file):
                 if line.startswith("["):
                     kind, _, reason = line[1:].partition("] ")
-                    if kind not in ("difference", "race", "internals", "kafka") or not reason:
-                        raise ValueError(f"{path}: expected [difference], [race], [internals] or [kafka], and a reason: {line}")
+                    if kind not in ("difference", "internals", "kafka") or not reason:
+                        raise ValueError(f"{path}: expected [difference], [internals] or [kafka], and a reason: {line}")
                 elif line and not line.startswith("#"):
                     self.kinds[line] = kind
 
