@@ -121,6 +121,27 @@ def retention_counts_each_record_once():
 
 
 @case(needs=())
+def local_retention_does_not_count_deleted_segments():
+    """They stay on the disk until the next round, which is an hour away here. A copy that has failed is tried again sooner."""
+    with tiered(remote_log_manager_task_interval_ms=3_600_000) as nodes:
+        node, p = nodes[1], Partition(nodes, local_retention_bytes=5 * BATCH_BYTES)
+        p.write(9)
+        in_the_way = os.path.join(nodes.store, p.folder())
+        stop(node)
+        os.makedirs(os.path.dirname(in_the_way), exist_ok=True)
+        with open(in_the_way, "w", encoding="ascii"):
+            start(node)
+            p.wait_for_problem(nodes.store)
+            p.delete_records(2)
+        equal(p.local_bases(node), [0, 2, 4, 6, 8], "the local segments before the copies")
+
+        os.remove(in_the_way)
+        p.wait_until(remoteSegments=3, copyLagSegments=0, localStartOffset=4)
+        stop(node)
+        equal(p.local_bases(node), [4, 6, 8], "the local segments, which have the five batches of local.retention.bytes")
+
+
+@case(needs=())
 def turning_off_and_deleting():
     with tiered() as nodes:
         node, off, gone = nodes[1], Partition(nodes, "off"), Partition(nodes, "gone")

@@ -77,12 +77,22 @@ static int64_t last_damaged(const struct log *log, int64_t to) {
     return -1;
 }
 
+/* With the log's lock. Segments below the log start go a little later than it moves. Counting them would
+ * delete others too early. */
+static int64_t bytes_from_start(const struct log *log) {
+    int64_t bytes = log_size(log), start = log_local_start_offset(log);
+    struct local_segment s;
+    for (int64_t at = 0; log_local_segment(log, at, &s) && s.end <= start; at = s.end) bytes -= s.size;
+    return bytes;
+}
+
 /* With the log's lock. Returns the offset below which segments are due and copied. If the active segment is
  * due as well, it is closed, so that it can be copied. */
 static int64_t find_due(struct log *log, const struct tier_view *view, int64_t copied_to, bool *more) {
     const struct log_config *config = &view->config;
     int64_t now = clock_wall_ms(), to = log_local_start_offset(log);
-    int64_t excess = config->local_retention_bytes >= 0 ? log_size(log) - config->local_retention_bytes : -1;
+    int64_t excess =
+        config->local_retention_bytes >= 0 ? bytes_from_start(log) - config->local_retention_bytes : -1;
     int64_t damaged = config->repairs_paused ? -1 : last_damaged(log, copied_to);
     struct local_segment s;
     int count = 0;
