@@ -56,6 +56,14 @@ def topics():
         topic("--delete", "--topic", "@-a")
         topic("--delete", "--topic", "@-a", "--if-exists")
         topic("--delete", "--topic", "@.*")
+
+        # The order of a hash map. These names share one of four buckets, and eight buckets would swap one of the two pairs.
+        for letter in "abei":
+            both.both("topic", "create", f"@-{letter}")
+        for letters in "abe", "bei":
+            topic("--describe", "--topic", f"%-[{letters}]")
+        topic("--delete", "--topic", "@.*")
+
         for wrong, said in (
             (("--list", "--create"), "exactly one action"),
             (("--create",), 'Missing required argument "[topic]"'),

@@ -233,9 +233,10 @@ bool topics_describe(struct tool_run *r) {
         !ask_more(&d, names, n))
         return false;
     int32_t count = d.view.topics_n;
-    /* In the Java client, topics pass through three maps. */
+    /* In the Java client, topics pass through three maps. The second is a copy, which Java 19 and later make
+     * just large enough. */
     tool_sort_by(r, d.view.topics, count, name, count);
-    tool_sort_by(r, d.view.topics, count, name, count * 4 / 3 + 1);
+    tool_sort_by(r, d.view.topics, count, name, (count * 4 + 2) / 3);
     tool_sort_by(r, d.view.topics, count, name, count);
 
     for (int32_t i = 0; i < count; i++) print_topic(&d, &d.view.topics[i]);
