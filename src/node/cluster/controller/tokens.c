@@ -169,7 +169,9 @@ void controller_expire_token(struct controller *c, const struct controller_conte
     if (!response->error_code) response->error_code = check_renewer(x, t);
     if (response->error_code) return;
     if (request->expiry_time_period_ms < 0) { /* at once */
-        response->expiry_timestamp_ms = x->now_ms;
+        /* A token still holds in the millisecond of its expiry, and the client may read the answer in this
+         * one. Kafka answers with the present time, but its answer never arrives that soon. */
+        response->expiry_timestamp_ms = x->now_ms - 1;
         remove_token(t, records);
     } else if (is_over(t, x->now_ms)) {
         response->error_code = KERR_DELEGATION_TOKEN_EXPIRED;

@@ -56,7 +56,7 @@ static void owners_and_renewers_decide_how_long_it_lasts(void **state) {
     assert_int_equal(renew(w, t.hmac, -1).expiry_timestamp_ms, 5010 + WORLD_RENEWAL_MS);
     assert_int_equal(renew(w, t.hmac, 3).expiry_timestamp_ms, 5013);
     assert_int_equal(expire(w, t.hmac, INT64_MAX).expiry_timestamp_ms, t.max_timestamp_ms);
-    assert_int_equal(expire(w, t.hmac, -1).expiry_timestamp_ms, 5010);
+    assert_int_equal(expire(w, t.hmac, -1).expiry_timestamp_ms, 5009); /* already in the past */
     assert_int_equal(w->image->tokens.count, 0);
     assert_int_equal(renew(w, t.hmac, -1).error_code, KERR_DELEGATION_TOKEN_NOT_FOUND);
 }
