@@ -55,6 +55,11 @@ final class Settings {
                 settings.putIfAbsent("share.coordinator.state.topic." + key, "1");
         }
 
+        // The consumers of these cases have 1 s to rejoin, but send a heartbeat only every 3 s. If one misses the first rebalance, which
+        // waits 10 ms, they evict each other without end, on Apache Kafka too.
+        if (CurrentCase.name().contains("ClassicConsumerMultiConsumerSessionTimeout"))
+            settings.put("group.initial.rebalance.delay.ms", "300");
+
         setPorts(node, settings, "listeners");
         setPorts(node, settings, "advertised.listeners");
         setVoter(node, settings);
