@@ -15,7 +15,7 @@ TESTS = os.path.join(ROOT, "tests")
 GROUPS = (
     "formats", "server", "web", "sql", "connect", "collect", "copies", "clients", "compat", "cli",
     "manual", "incidents", "dashboards", "deploy", "packages", "nodes", "apps", "kafka", "cluster", "sweeps", "sanitizers", "runner",
-    "search", "gate",
+    "search", "gate", "soak",
 )
 PROGRAM_ENV = {"PYTHONPATH": TESTS}
 PROGRAMS_PER_WORKER = 20  # fewer are listed in less time than another worker needs to start
