@@ -57,7 +57,7 @@ def topics():
         topic("--delete", "--topic", "@-a", "--if-exists")
         topic("--delete", "--topic", "@.*")
 
-        # The order of a hash map. These names share one of four buckets, and eight buckets would swap one of the two pairs.
+        # The order of a hash map. With four buckets, a, e and i share one. With eight, either a and e or e and i would swap.
         for letter in "abei":
             both.both("topic", "create", f"@-{letter}")
         for letters in "abe", "bei":

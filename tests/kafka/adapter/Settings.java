@@ -56,7 +56,7 @@ final class Settings {
         }
 
         // The consumers of these cases have 1 s to rejoin, but send a heartbeat only every 3 s. If one misses the first rebalance, which
-        // waits 10 ms, they evict each other without end, on Apache Kafka too.
+        // waits 10 ms, they evict each other again and again, on Apache Kafka too.
         if (CurrentCase.name().contains("ClassicConsumerMultiConsumerSessionTimeout"))
             settings.put("group.initial.rebalance.delay.ms", "300");
 

@@ -170,7 +170,7 @@ void controller_expire_token(struct controller *c, const struct controller_conte
     if (response->error_code) return;
     if (request->expiry_time_period_ms < 0) { /* at once */
         /* A token still holds in the millisecond of its expiry, and the client may read the answer in this
-         * one. Kafka answers with the present time, but its answer never arrives that soon. */
+         * one. Kafka answers with the present time, but it takes longer to answer. */
         response->expiry_timestamp_ms = x->now_ms - 1;
         remove_token(t, records);
     } else if (is_over(t, x->now_ms)) {

@@ -77,8 +77,8 @@ static int64_t last_damaged(const struct log *log, int64_t to) {
     return -1;
 }
 
-/* With the log's lock. Segments below the log start go a little later than it moves. Counting them would
- * delete others too early. */
+/* With the log's lock. Segments below the log start are deleted a little after it moves. Counting them
+ * would delete others too early. */
 static int64_t bytes_from_start(const struct log *log) {
     int64_t bytes = log_size(log), start = log_local_start_offset(log);
     struct local_segment s;

@@ -136,7 +136,7 @@ int main(void) {
     }
 
     struct sql_error error;
-    /* One thread, because ThreadSanitizer misses the atomics that order those of DuckDB. */
+    /* One thread, because ThreadSanitizer cannot see the atomics that synchronize DuckDB's threads. */
     if (sql_engine_open(&(struct sql_engine_limits){INT64_C(256) * MIB, .threads = 1}, &engine, &error)) {
         print_error("%s\n", error.message);
         return 1;
