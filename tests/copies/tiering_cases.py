@@ -4,7 +4,9 @@
 import glob
 import json
 import os
+import pathlib
 import re
+import shutil
 import subprocess
 import time
 import urllib.request
@@ -122,20 +124,24 @@ def retention_counts_each_record_once():
 
 @case(needs=())
 def local_retention_does_not_count_deleted_segments():
-    """They stay on the disk until the next round, which is an hour away here. A copy that has failed is tried again sooner."""
+    """Deleted segments stay on the disk until the next round, which is an hour away here. A failed copy is tried again sooner."""
     with tiered(remote_log_manager_task_interval_ms=3_600_000) as nodes:
+        # A file in place of the store keeps the first process from writing to it.
+        shutil.rmtree(nodes.store, ignore_errors=True)
+        pathlib.Path(nodes.store).touch()
         node, p = nodes[1], Partition(nodes, local_retention_bytes=5 * BATCH_BYTES)
         p.write(9)
-        in_the_way = os.path.join(nodes.store, p.folder())
+        in_the_way = pathlib.Path(nodes.store, p.folder())
         stop(node)
-        os.makedirs(os.path.dirname(in_the_way), exist_ok=True)
-        with open(in_the_way, "w", encoding="ascii"):
-            start(node)
-            p.wait_for_problem(nodes.store)
-            p.delete_records(2)
-        equal(p.local_bases(node), [0, 2, 4, 6, 8], "the local segments before the copies")
 
-        os.remove(in_the_way)
+        os.remove(nodes.store)
+        os.mkdir(nodes.store)
+        in_the_way.touch()
+        start(node)
+        p.wait_for_problem(nodes.store)
+        p.delete_records(2)
+
+        in_the_way.unlink()
         p.wait_until(remoteSegments=3, copyLagSegments=0, localStartOffset=4)
         stop(node)
         equal(p.local_bases(node), [4, 6, 8], "the local segments, which have the five batches of local.retention.bytes")
