@@ -21,7 +21,6 @@ MIB = 1 << 20
 ROUNDS = 6
 MEASURED_BATCHES = 70_000  # enough for two snapshots of the producers
 KEPT_BY_COUNT = b"history/", b"silence/"  # the last 5,000 alerts and 1,000 silences stay; unit/test_alerts has those limits
-RARE_ERRORS_SERIES = 10  # an error code gets two series when a node first answers with it
 FILLING_MIB = 8  # in each process: tables with a limit that N does not reach, and pages that are only partly free
 
 
@@ -120,28 +119,26 @@ def of_internal_topics(at: Installation) -> Costs:
     return costs
 
 
-def measure_scrapes(addresses: list[str], noise_kib: int) -> tuple[Cost, Cost]:
+def without_kind(series: str) -> str:
     """A kind of request gets 10 KiB of series when a node first sees it, which depends on the roles that the node has had. The protocol
-    bounds the kinds. So this returns the KiB of all other series, and the most series that one kind has on one node."""
+    bounds the kinds, so the series that differ only in them are one."""
+    return re.sub(r'(?<=[{,]request=")\w+', lambda name: "" if name[0] in wire.ALL else name[0], series)
+
+
+def measure_scrapes(addresses: list[str], noise_kib: int) -> Cost:
     sizes: collections.Counter[str] = collections.Counter()
-    series: collections.Counter[tuple[str, str]] = collections.Counter()
     for address in addresses:
         with urllib.request.urlopen(f"{address}/metrics", timeout=SECONDS) as answer:
-            for line in answer.read().decode().splitlines(keepends=True):
-                request = re.match(r'kafka_network_requestmetrics_\w+\{request="(\w+)"', line)
-                if request and request[1] in wire.ALL:
-                    series[address, request[1]] += 1
-                else:
-                    sizes[re.split(r"[{ ]", line, maxsplit=1)[0]] += len(line)
-    return Cost(sizes.total() / 1024, noise_kib, parts=sizes), Cost(max(series.values(), default=0), RARE_ERRORS_SERIES)
+            lines = {without_kind(line.rpartition(" ")[0]): line for line in answer.read().decode().splitlines(keepends=True)}
+        for line in lines.values():
+            sizes[re.split(r"[{ ]", line, maxsplit=1)[0]] += len(line)
+    return Cost(sizes.total() / 1024, noise_kib, parts=sizes)
 
 
 def of_scrape(at: Installation, when: str, noise_kib: int) -> Costs:
-    kib, series = measure_scrapes([f"http://{at.address(node, 'http')}" for node in at.all], noise_kib)
     return {
-        f"scrape of the nodes {when}, KiB": kib,
-        f"series for one kind of request {when}": series,
-        f"scrape of the services {when}, KiB": measure_scrapes([at.web.address], 5)[0],
+        f"scrape of the nodes {when}, KiB": measure_scrapes([f"http://{at.address(node, 'http')}" for node in at.all], noise_kib),
+        f"scrape of the services {when}, KiB": measure_scrapes([at.web.address], 5),
     }
 
 
