@@ -109,6 +109,14 @@ static struct position_check compare_without_common_epoch(const struct epoch_sta
     return (struct position_check){POSITION_UNKNOWN, lower_end < oldest->offset ? lower_end : oldest->offset};
 }
 
+/* A power cut takes single tags. A log that was copied from Apache Kafka has none before them either. */
+static bool has_lost_tag(const struct log_history *history, int32_t index) {
+    if (log_history_at(history, index).tag != NO_TAG) return false;
+    while (index-- > 0)
+        if (log_history_at(history, index).tag != NO_TAG) return true;
+    return false;
+}
+
 struct position_check reader_position_compare(const struct reader_position *position,
                                               const struct log_history *history) {
     struct position_check same = {POSITION_SAME, position->offset};
@@ -140,7 +148,10 @@ struct position_check reader_position_compare(const struct reader_position *posi
             int64_t end = log_history_end_at(history, index);
             same.is_proven = read->tag != NO_TAG && found.tag != NO_TAG;
             if (end >= position->offset && read_to == position->offset) return same;
-            return fork_at(end < read_to ? end : read_to, history, same.is_proven);
+
+            /* The logs have parted, so the epoch whose tag the log has lost may be a later use of it. */
+            if (read->tag == NO_TAG || !has_lost_tag(history, index))
+                return fork_at(end < read_to ? end : read_to, history, same.is_proven);
         }
 
         read_to = read->offset;

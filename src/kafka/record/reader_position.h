@@ -9,9 +9,9 @@
  *   unrelated  as its settings say for a new topic. Under the same topic id, it is a fork at the log start
  *   unknown    stop, unless a setting decides
  *
- * A missing tag, epoch or record contradicts nothing, so a bare offset within the log is the same. There is
- * one exception, if the log lacks the reader's last epoch and that has a tag: an earlier epoch does not count
- * as common if only the log has its tag. Going back further may repeat records, but skips none. */
+ * A missing tag, epoch or record contradicts nothing, so a bare offset within the log is the same. But once
+ * the logs are known to have parted, an epoch whose tag one side has lost does not count as common. Going
+ * back further may repeat records, but skips none. */
 #ifndef OTTLA_KAFKA_RECORD_READER_POSITION_H
 #define OTTLA_KAFKA_RECORD_READER_POSITION_H
 

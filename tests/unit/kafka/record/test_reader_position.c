@@ -114,6 +114,26 @@ static void a_fork_does_not_rest_on_an_epoch_whose_tag_was_lost(void **state) {
     expect(read_to(&read, 30), &log, POSITION_FORKED, 20);
 }
 
+static void a_fork_does_not_rest_on_an_epoch_whose_tag_the_log_has_lost(void **state) {
+    struct test_log read = {0}, log = {0};
+    append(&read, 0, 0xa, 10);
+    append(&read, 1, 0xb, 10);
+    append(&read, 2, 0xc, 10);
+    append(&log, 0, 0xa, 10);
+    append(&log, 2, NO_TAG, 8);
+    append(&log, 3, 0xd, 20);
+    expect(read_to(&read, 30), &log, POSITION_FORKED, 10);
+
+    /* The same, if both uses of the epoch begin at one offset. */
+    log.epochs[1].epoch = 1;
+    expect(read_to(&read, 20), &log, POSITION_FORKED, 10);
+    expect(read_to(&read, 18), &log, POSITION_SAME, 18);
+
+    /* A replica that was filled by Apache Kafka has lost no tag: it never had one. */
+    log.first_tag = log.epochs[0].tag = NO_TAG;
+    expect(read_to(&read, 20), &log, POSITION_FORKED, 18);
+}
+
 static void an_emptied_log_may_give_its_epoch_another_tag(void **state) {
     struct test_log log = {0};
     append(&log, 3, 0xa, 50);
@@ -216,6 +236,7 @@ int main(void) {
         cmocka_unit_test(an_epoch_that_is_used_again_forks),
         cmocka_unit_test(what_is_missing_contradicts_nothing),
         cmocka_unit_test(a_fork_does_not_rest_on_an_epoch_whose_tag_was_lost),
+        cmocka_unit_test(a_fork_does_not_rest_on_an_epoch_whose_tag_the_log_has_lost),
         cmocka_unit_test(an_emptied_log_may_give_its_epoch_another_tag),
         cmocka_unit_test(another_first_tag_is_unrelated),
         cmocka_unit_test(random_cuts_hide_no_record),
