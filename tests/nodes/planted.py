@@ -207,6 +207,9 @@ SCRIPTED = {
         "src/node/server/partitions/dead_letters.c", "d->steps_back++ == TIME_STEPS_BACK", "d->steps_back++ == 0", "does not come to its end"),
     "the judge gives a long backlog no more time": (
         "src/sim/run.c", "if (progress_of(c) > progress) {", "if (progress < 0) {", "does not come to its end"),
+    "a promotion keeps the leaders that it found at first": (
+        "src/node/server/links/ending.c", "    ASSERT(v->is_draining);\n    return verb_reach_source(v);", "    return v;", "L2",
+        "src/node/server/links/ending.c", "v->is_draining = true;", ""),
 }
 
 EVERY = PLANTED | CLUSTER | STORAGE | TIERING | LINKS | FILES | RESTORES | SCRIPTED

@@ -1,6 +1,7 @@
 /* A broker that is cut off from its cluster keeps the metadata that it had, and keeps leading its
  * partitions as far as it knows. It would give a promotion log ends that the real leaders have long passed.
- * So the metadata that a promotion relies on is compared with that of every broker which it lists. */
+ * So the metadata that a promotion relies on is compared with that of every broker which it lists. That shows
+ * who leads now. A step that needs what has been written since must compare again. */
 #include "node/server/links/verb.h"
 
 enum { TIMEOUT_MS = 5000, BROKERS_AT_ONCE = 8 /* each answer lists all topics */ };
@@ -19,7 +20,7 @@ static bool matters(const struct verb *v, const source_topic *topic) {
     return t ? verb_concerns(v, t) : !v->named.count && topics_chooses(&v->work, topic);
 }
 
-static bool knows_no_more(struct verb *v, int32_t broker, const struct broker_call *call) {
+static bool agrees(struct verb *v, int32_t broker, const struct broker_call *call) {
     struct work *w = &v->work;
     const struct metadata_response *r = call->response;
     if (!r)
@@ -29,11 +30,16 @@ static bool knows_no_more(struct verb *v, int32_t broker, const struct broker_ca
     for (const source_topic *theirs = r->topics; theirs < r->topics + r->topics_n; theirs++) {
         const source_topic *known = work_source_topic(w, theirs->name);
         bool is_same = known && uuid_equal(&known->topic_id, &theirs->topic_id);
-        if (!matters(v, theirs) || (is_same && age_of(theirs) <= age_of(known))) continue;
+        if (!matters(v, theirs) || (is_same && age_of(theirs) == age_of(known))) continue;
+
+        /* Only leaders are asked for records. But every broker is asked for commits, and one that is behind
+         * would report those of groups that it has lost. */
+        bool is_behind = is_same && age_of(theirs) < age_of(known);
+        if (is_behind && !kstr_is(theirs->name, SOURCE_OFFSETS_TOPIC)) continue;
 
         return work_fail(w, KERR_REQUEST_TIMED_OUT,
-                         "The brokers of the source disagree about '%.*s': broker %d has newer metadata.",
-                         theirs->name.len, theirs->name.s, broker);
+                         "The brokers of the source disagree about '%.*s': broker %d has %s metadata.",
+                         theirs->name.len, theirs->name.s, broker, is_behind ? "older" : "newer");
     }
     return true;
 }
@@ -55,8 +61,7 @@ static bool all_agree(struct verb *v) {
                               work_timeout(w, TIMEOUT_MS));
         }
         link_brokers_await(w->source, calls, n);
-        for (int32_t i = 0; i < n; i++)
-            agree &= knows_no_more(v, known->brokers[first + i].node_id, &calls[i]);
+        for (int32_t i = 0; i < n; i++) agree &= agrees(v, known->brokers[first + i].node_id, &calls[i]);
     }
     return agree;
 }
@@ -65,7 +70,7 @@ bool agreement_await(struct verb *v) {
     struct work *w = &v->work;
     while (!all_agree(v)) {
         link_brokers_move_on(w->source);
-        if (!work_retry(w) || !verb_reach_source(v)) return false;
+        if (!work_retry(w) || !verb_read_source(v)) return false;
     }
     return true;
 }

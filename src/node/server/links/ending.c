@@ -8,7 +8,8 @@
  *     5. markers and records again, so that no commit is beyond its mirror or without its transaction
  *     6. ACLs
  *
- * Up to then it only does what the driver does, too. So a promotion that fails has changed nothing. */
+ * The source's leaders may change meanwhile, so the agreement of step 1 is found again between the steps.
+ * Until the end, a promotion only does what the driver does, too. So one that fails has changed nothing. */
 #include "base/io/clock.h"
 #include "client/admin/groups/coordinators.h"
 #include "kafka/link/verbs.h"
@@ -329,7 +330,7 @@ bool ending_copy_topics(struct verb *v) {
         enum { REFUSALS_MAX = 20 };
         if (w->error != KERR_REQUEST_TIMED_OUT && ++refusals == REFUSALS_MAX) return false;
         arena_reset(&w->scratch);
-        if (!work_retry(w) || !verb_reach_source(v) || !ending_check(v)) return false;
+        if (!work_retry(w) || !verb_reach_source(v) || !agreement_await(v) || !ending_check(v)) return false;
     }
     return ending_check(v);
 }
@@ -480,6 +481,12 @@ static bool read_commits(struct verb *v) {
     return true;
 }
 
+/* Markers may have been written, and commits made, under leaders that are newer than the metadata. */
+static bool find_present_leaders(struct verb *v) {
+    ASSERT(v->is_draining);
+    return verb_reach_source(v);
+}
+
 static bool write_commits(struct verb *v, struct source_partitions *ends) {
     struct work *w = &v->work;
     struct commits_outcome outcome;
@@ -488,7 +495,8 @@ static bool write_commits(struct verb *v, struct source_partitions *ends) {
         if (!work_retry(w) || !work_refresh(w) || !ending_check(v)) return false;
 
         /* Another promotion, of other topics, has set its own fence. */
-        if (outcome.outdated && !(read_commits(v) && await_records(v, ends))) return false;
+        if (outcome.outdated && !(read_commits(v) && find_present_leaders(v) && await_records(v, ends)))
+            return false;
         arena_reset(&w->scratch);
         progress_gather(w, false);
     }
@@ -518,10 +526,12 @@ static bool drain(struct verb *v, struct source_partitions *ends, bool frozen) {
     const struct source_partition *open;
 
     bool drained = transactions_await(v, ends, frozen ? TRANSACTIONS_MUST_END : GRACE_MS, &open) &&
-                   await_transactional_commits(v) && await_records(v, ends) && fence_commits(v);
+                   await_transactional_commits(v) && find_present_leaders(v) && await_records(v, ends) &&
+                   fence_commits(v);
     if (drained) services_catch_up(v);
 
-    drained = drained && read_commits(v) && (frozen || transactions_await(v, ends, 0, &open)) &&
+    drained = drained && read_commits(v) && find_present_leaders(v) &&
+              (frozen || (transactions_await(v, ends, 0, &open) && find_present_leaders(v))) &&
               await_records(v, ends) && write_commits(v, ends) && copy_acls(v);
     if (drained && open)
         verb_warn(v,
@@ -537,7 +547,9 @@ bool ending_drain(struct verb *v, bool frozen) {
     for (const struct linked_topic *t = w->topics; t < w->topics + w->topics_n; t++)
         if (is_ending(v, t)) source_partitions_add(v, &ends, linked_name(t), t->topic->partitions_n);
 
+    v->is_draining = true;
     bool drained = drain(v, &ends, frozen);
+    v->is_draining = false;
 
     int moving = 0;
     vec_each (p, &ends) {

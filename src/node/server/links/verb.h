@@ -17,6 +17,7 @@ struct verb {
     VEC(struct kstr) warnings;
     struct acl_report acls; /* in `arena` */
     VEC(struct kstr) torn;  /* lines of kafka/link/torn.h, in `arena` */
+    bool is_draining;       /* the source's metadata counts only once all its brokers agree with it */
     bool is_drained;        /* the mirrors have all that the source has, and it gets no more */
 };
 
@@ -31,7 +32,9 @@ void verb_warn(struct verb *v, const char *format, ...) __attribute__((format(pr
 bool verb_ask_for_force(struct verb *v, const char *why);
 /* Waits some seconds at most until all running brokers know what this one knows of the link. Refreshes. */
 void verb_await_brokers(struct verb *v);
-/* Opens the source and reads its metadata. */
+/* Opens the source and reads its metadata from any of its brokers. */
+bool verb_read_source(struct verb *v);
+/* The same. During a drain, it also does agreement_await, which resets `scratch`. */
 bool verb_reach_source(struct verb *v);
 /* Does one of the request's properties refer to a secret (source.h)? */
 bool verb_gives_references(struct verb *v);
@@ -128,7 +131,8 @@ bool source_partitions_note_ends(struct verb *v, struct source_partitions *all);
 
 /* ---- agreement.c ---- */
 
-/* After verb_reach_source: waits until w->metadata is as new as that of every broker of the source. */
+/* After verb_reach_source: waits until w->metadata is as new as that of every broker of the source, and all
+ * of them know the same coordinators. */
 bool agreement_await(struct verb *v);
 
 /* ---- transactions.c ---- */

@@ -70,7 +70,7 @@ void verb_await_brokers(struct verb *v) {
     if (!w->brokers_agree) verb_warn(v, "Some brokers have not received the change yet.");
 }
 
-bool verb_reach_source(struct verb *v) {
+bool verb_read_source(struct verb *v) {
     struct work *w = &v->work;
     if (!w->source && !work_open_source(w, &w->link)) return false;
 
@@ -80,6 +80,10 @@ bool verb_reach_source(struct verb *v) {
         if (hopeless || !work_retry(w)) return false;
     }
     return true;
+}
+
+bool verb_reach_source(struct verb *v) {
+    return verb_read_source(v) && (!v->is_draining || agreement_await(v));
 }
 
 bool verb_gives_references(struct verb *v) {
