@@ -109,12 +109,13 @@ static struct position_check compare_without_common_epoch(const struct epoch_sta
     return (struct position_check){POSITION_UNKNOWN, lower_end < oldest->offset ? lower_end : oldest->offset};
 }
 
-/* A power cut takes single tags. A log that was copied from Apache Kafka has none before them either. */
+/* A missing tag counts as lost only if an earlier epoch has or had one. Otherwise the log may be a copy from
+ * Apache Kafka, which has none. */
 static bool has_lost_tag(const struct log_history *history, int32_t index) {
     if (log_history_at(history, index).tag != NO_TAG) return false;
     while (index-- > 0)
         if (log_history_at(history, index).tag != NO_TAG) return true;
-    return false;
+    return history->first_tag != NO_TAG;
 }
 
 struct position_check reader_position_compare(const struct reader_position *position,
@@ -149,7 +150,7 @@ struct position_check reader_position_compare(const struct reader_position *posi
             same.is_proven = read->tag != NO_TAG && found.tag != NO_TAG;
             if (end >= position->offset && read_to == position->offset) return same;
 
-            /* The logs have parted, so the epoch whose tag the log has lost may be a later use of it. */
+            /* The logs have parted. Without its tag, the log's epoch may be a later one of the same number. */
             if (read->tag == NO_TAG || !has_lost_tag(history, index))
                 return fork_at(end < read_to ? end : read_to, history, same.is_proven);
         }

@@ -10,8 +10,9 @@
  *   unknown    stop, unless a setting decides
  *
  * A missing tag, epoch or record contradicts nothing, so a bare offset within the log is the same. But once
- * the logs are known to have parted, an epoch whose tag one side has lost does not count as common. Going
- * back further may repeat records, but skips none. */
+ * the logs are known to have parted, an epoch whose tag one side has lost does not count as common. A tag
+ * counts as lost if the log has an earlier one, or the reader a later one. Going back further may repeat
+ * records, but skips none. */
 #ifndef OTTLA_KAFKA_RECORD_READER_POSITION_H
 #define OTTLA_KAFKA_RECORD_READER_POSITION_H
 

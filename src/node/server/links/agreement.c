@@ -1,7 +1,7 @@
 /* A broker that is cut off from its cluster keeps the metadata that it had, and keeps leading its
  * partitions as far as it knows. It would give a promotion log ends that the real leaders have long passed.
- * So the metadata that a promotion relies on is compared with that of every broker which it lists. That shows
- * who leads now. A step that needs what has been written since must compare again. */
+ * So the metadata that a promotion relies on is compared with that of every broker which it lists. The
+ * result holds only for that moment, so a step that depends on later writes must compare again. */
 #include "node/server/links/verb.h"
 
 enum { TIMEOUT_MS = 5000, BROKERS_AT_ONCE = 8 /* each answer lists all topics */ };
@@ -27,19 +27,20 @@ static bool agrees(struct verb *v, int32_t broker, const struct broker_call *cal
         return work_fail(w, KERR_BROKER_NOT_AVAILABLE, "Broker %d of the source cannot be reached: %s.",
                          broker, call->why);
 
+    bool sees_coordinators = work_source_topic(w, KSTR(SOURCE_OFFSETS_TOPIC));
     for (const source_topic *theirs = r->topics; theirs < r->topics + r->topics_n; theirs++) {
         const source_topic *known = work_source_topic(w, theirs->name);
         bool is_same = known && uuid_equal(&known->topic_id, &theirs->topic_id);
         if (!matters(v, theirs) || (is_same && age_of(theirs) == age_of(known))) continue;
 
         /* Only leaders are asked for records. But every broker is asked for commits, and one that is behind
-         * would report those of groups that it has lost. */
+         * would report old ones for groups that it no longer coordinates. */
         bool is_behind = is_same && age_of(theirs) < age_of(known);
-        if (is_behind && !kstr_is(theirs->name, SOURCE_OFFSETS_TOPIC)) continue;
+        if (is_behind && sees_coordinators && !kstr_is(theirs->name, SOURCE_OFFSETS_TOPIC)) continue;
 
         return work_fail(w, KERR_REQUEST_TIMED_OUT,
                          "The brokers of the source disagree about '%.*s': broker %d has %s metadata.",
-                         theirs->name.len, theirs->name.s, broker, is_behind ? "older" : "newer");
+                         theirs->name.len, theirs->name.s, broker, is_behind ? "older" : "different");
     }
     return true;
 }

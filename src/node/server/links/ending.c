@@ -8,7 +8,7 @@
  *     5. markers and records again, so that no commit is beyond its mirror or without its transaction
  *     6. ACLs
  *
- * The source's leaders may change meanwhile, so the agreement of step 1 is found again between the steps.
+ * The source's leaders may change meanwhile, so its brokers' metadata is compared again between the steps.
  * Until the end, a promotion only does what the driver does, too. So one that fails has changed nothing. */
 #include "base/io/clock.h"
 #include "client/admin/groups/coordinators.h"
@@ -446,6 +446,12 @@ static int64_t sum_coordinator_epochs(const struct work *w) {
     return sum;
 }
 
+/* Markers may have been written, and commits made, under leaders that are newer than the metadata. */
+static bool find_current_leaders(struct verb *v) {
+    ASSERT(v->is_draining);
+    return verb_reach_source(v);
+}
+
 static bool read_commits(struct verb *v) {
     struct work *w = &v->work;
     int64_t epochs = 0;
@@ -466,7 +472,8 @@ static bool read_commits(struct verb *v) {
         epochs = sum_coordinator_epochs(w);
 
         bool is_read = is_ready && groups_read(w, work_timeout(w, GROUPS_MS), stable) >= began;
-        if (is_read && coordinators_are_ready(w)) break;
+        if (is_read && !find_current_leaders(v)) return false;
+        if (is_read && sum_coordinator_epochs(w) == epochs && coordinators_are_ready(w)) break;
         if (is_read || !is_ready) began = INT64_MAX;
 
         work_fail(w, KERR_REQUEST_TIMED_OUT,
@@ -481,12 +488,6 @@ static bool read_commits(struct verb *v) {
     return true;
 }
 
-/* Markers may have been written, and commits made, under leaders that are newer than the metadata. */
-static bool find_present_leaders(struct verb *v) {
-    ASSERT(v->is_draining);
-    return verb_reach_source(v);
-}
-
 static bool write_commits(struct verb *v, struct source_partitions *ends) {
     struct work *w = &v->work;
     struct commits_outcome outcome;
@@ -495,8 +496,7 @@ static bool write_commits(struct verb *v, struct source_partitions *ends) {
         if (!work_retry(w) || !work_refresh(w) || !ending_check(v)) return false;
 
         /* Another promotion, of other topics, has set its own fence. */
-        if (outcome.outdated && !(read_commits(v) && find_present_leaders(v) && await_records(v, ends)))
-            return false;
+        if (outcome.outdated && !(read_commits(v) && await_records(v, ends))) return false;
         arena_reset(&w->scratch);
         progress_gather(w, false);
     }
@@ -526,12 +526,12 @@ static bool drain(struct verb *v, struct source_partitions *ends, bool frozen) {
     const struct source_partition *open;
 
     bool drained = transactions_await(v, ends, frozen ? TRANSACTIONS_MUST_END : GRACE_MS, &open) &&
-                   await_transactional_commits(v) && find_present_leaders(v) && await_records(v, ends) &&
-                   fence_commits(v);
+                   find_current_leaders(v) && await_transactional_commits(v) && find_current_leaders(v) &&
+                   await_records(v, ends) && fence_commits(v);
     if (drained) services_catch_up(v);
 
-    drained = drained && read_commits(v) && find_present_leaders(v) &&
-              (frozen || (transactions_await(v, ends, 0, &open) && find_present_leaders(v))) &&
+    drained = drained && read_commits(v) &&
+              (frozen || (transactions_await(v, ends, 0, &open) && find_current_leaders(v))) &&
               await_records(v, ends) && write_commits(v, ends) && copy_acls(v);
     if (drained && open)
         verb_warn(v,

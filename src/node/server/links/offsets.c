@@ -1,5 +1,5 @@
 /* Asks the source's leaders for offsets, with one request to each. A request names the leader epoch of the
- * metadata, so a broker that only believes that it leads cannot answer. */
+ * metadata, so a former leader cannot answer, provided that the metadata is current (agreement.c). */
 #include "api/list_offsets.h"
 #include "api/offset_for_leader_epoch.h"
 #include "node/server/links/verb.h"

@@ -129,6 +129,14 @@ static void a_fork_does_not_rest_on_an_epoch_whose_tag_the_log_has_lost(void **s
     expect(read_to(&read, 20), &log, POSITION_FORKED, 10);
     expect(read_to(&read, 18), &log, POSITION_SAME, 18);
 
+    /* Retention has taken the earlier epoch, but the log's first tag stays. */
+    struct test_log retained = log;
+    retained.start = 12;
+    retained.epochs[0] = (struct epoch_start){12, 1, NO_TAG};
+    retained.epochs[1] = log.epochs[2];
+    retained.n = 2;
+    expect(read_to(&read, 20), &retained, POSITION_FORKED, 12);
+
     /* A replica that was filled by Apache Kafka has lost no tag: it never had one. */
     log.first_tag = log.epochs[0].tag = NO_TAG;
     expect(read_to(&read, 20), &log, POSITION_FORKED, 18);
