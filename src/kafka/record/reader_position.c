@@ -150,7 +150,7 @@ struct position_check reader_position_compare(const struct reader_position *posi
             same.is_proven = read->tag != NO_TAG && found.tag != NO_TAG;
             if (end >= position->offset && read_to == position->offset) return same;
 
-            /* The logs have parted. Without its tag, the log's epoch may be a later one of the same number. */
+            /* The logs have parted. Without its tag, the log's epoch may be a later one of that number. */
             if (read->tag == NO_TAG || !has_lost_tag(history, index))
                 return fork_at(end < read_to ? end : read_to, history, same.is_proven);
         }
