@@ -151,7 +151,15 @@ bool coord_catch_up(struct coord *c) {
 
 /* ---- news about partitions and topics ---- */
 
-enum news_kind { NEWS_ELECTED, NEWS_RESIGNED, NEWS_COMMITTED, NEWS_TOPICS, NEWS_METADATA, NEWS_TIMERS };
+enum news_kind {
+    NEWS_ELECTED,
+    NEWS_RESIGNED,
+    NEWS_COMMITTED,
+    NEWS_COMMIT_FAILED,
+    NEWS_TOPICS,
+    NEWS_METADATA,
+    NEWS_TIMERS
+};
 
 struct news {
     struct mail mail;
@@ -231,6 +239,12 @@ static void take_image(struct coord *c, const struct news *m) {
     }
 }
 
+/* The news of a failed commit may be about an earlier shard. */
+static bool awaits_commit(const struct coord_partition *p, int64_t offset) {
+    return p->state == COORD_ACTIVE && offset <= p->written &&
+           (p->committed < offset || p->unsettled == offset);
+}
+
 static void on_news(struct mail *mail) {
     struct news *m = (struct news *)mail;
     struct coord *c = m->coord;
@@ -246,6 +260,9 @@ static void on_news(struct mail *mail) {
         break;
     case NEWS_COMMITTED:
         if (p && p->state == COORD_ACTIVE) coord_on_committed(p, m->offset);
+        break;
+    case NEWS_COMMIT_FAILED:
+        if (p && awaits_commit(p, m->offset)) coord_partition_reload(p);
         break;
     case NEWS_TOPICS: forget_topics(c, m); break;
     case NEWS_METADATA: take_image(c, m); break;
@@ -273,6 +290,9 @@ void coord_elected(struct coord *c, int32_t partition, int32_t leader_epoch) {
 void coord_resigned(struct coord *c, int32_t partition) { post(c, NEWS_RESIGNED, partition, -1, 0); }
 void coord_committed(struct coord *c, int32_t partition, int64_t offset) {
     post(c, NEWS_COMMITTED, partition, -1, offset);
+}
+void coord_commit_failed(struct coord *c, int32_t partition, int64_t offset) {
+    post(c, NEWS_COMMIT_FAILED, partition, -1, offset);
 }
 
 void coord_metadata(struct coord *c, struct image *image, const struct kstr *changed, int32_t n, bool added) {

@@ -104,6 +104,8 @@ void coord_partition_open(struct coord *c, int32_t index, int32_t leader_epoch);
 /* Replaces the shard, if there is one, by an empty one. */
 void coord_partition_create_shard(struct coord_partition *p);
 void coord_partition_close(struct coord_partition *p);
+/* Closes an active partition, which frees p, and loads it again after a pause. */
+void coord_partition_reload(struct coord_partition *p);
 void coord_partition_set_due(struct coord_partition *p);
 /* Around an append. The end delivers the letters that were held, which may free the partition. */
 void coord_partition_begin_write(struct coord_partition *p);

@@ -111,11 +111,13 @@ struct commit_note {
     int32_t partition;
 };
 
-/* Any thread. The high watermark counts, however many have what is below it. After another error the answers
- * time out, or the shard goes: what is written may be lost, or not. */
+/* Any thread. The high watermark counts, however many have what is below it. */
 static void on_committed(void *arg, int64_t next, int err) {
     struct commit_note *f = arg;
-    if (!err || err == OE_TOO_FEW) coord_committed(f->owner->coord, f->partition, next);
+    if (!err || err == OE_TOO_FEW)
+        coord_committed(f->owner->coord, f->partition, next);
+    else
+        coord_commit_failed(f->owner->coord, f->partition, next);
     free(f);
 }
 
@@ -199,6 +201,7 @@ static bool is_committed(void *arg, int32_t partition, int64_t offset) { /* work
                                   .partition = partition};
         replica_await(p, &f->waiter);
     }
+    if (!is_in_log) coord_commit_failed(k->coord, partition, offset);
     log_unlock(p->log);
     replica_unref(p);
     return committed;

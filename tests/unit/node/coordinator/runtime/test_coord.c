@@ -623,6 +623,29 @@ static void late_commit(void **state) {
     end(w);
 }
 
+/* The replica may resign and lead again before the coordinator hears of either. */
+static void commit_fails_without_a_resignation(void **state) {
+    struct world *w = begin();
+    int16_t error;
+    int part = part_of("g");
+    elect_all(w);
+    assert_int_equal(committed(w, "g", 5), KERR_NONE);
+    coord_commit_failed(w->coord, part, 1); /* late: that offset is committed */
+    assert_int_equal(committed(w, "g", 6), KERR_NONE);
+
+    w->slow = true;
+    struct ask *a = commit(w, "g", 7);
+    await(submit(w, GROUP_API_DESCRIBE, 5, &KSTR("g")));
+    coord_commit_failed(w->coord, part, 3);
+    assert_int_equal(commit_error(await(a)), KERR_NOT_COORDINATOR);
+
+    w->slow = false;
+    settle(w);
+    assert_int_equal(fetch(w, "g", &error), 7);
+    assert_int_equal(committed(w, "g", 8), KERR_NONE);
+    end(w);
+}
+
 static void commit_times_out(void **state) {
     struct world *w = begin();
     w->config.write_timeout_ms = 20;
@@ -1035,6 +1058,7 @@ int main(void) {
         cmocka_unit_test(read_while_a_write_hangs),
         cmocka_unit_test(list_while_a_write_hangs),
         cmocka_unit_test(late_commit),
+        cmocka_unit_test(commit_fails_without_a_resignation),
         cmocka_unit_test(commit_times_out),
         cmocka_unit_test(append_fails),
         cmocka_unit_test(resign_while_waiting),
