@@ -50,7 +50,7 @@ static int read_log(void *arg, int32_t partition, int64_t offset, struct strbuf 
     return sim_log_read(&((struct sim_node *)arg)->host->log, offset, to);
 }
 
-static bool is_committed(void *arg, int32_t partition, int64_t offset) {
+static bool is_committed(void *arg, int32_t partition, int32_t leader_epoch, int64_t offset) {
     return offset <= sim_log_committed(&((struct sim_node *)arg)->host->log);
 }
 

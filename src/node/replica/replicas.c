@@ -103,7 +103,7 @@ static void lead(struct replica *p, const struct partition *now, bool again) {
 }
 
 /* With the log's lock. */
-static void move_mark_if_leader(struct replica *p) {
+void replica_try_commit(struct replica *p) {
     if (p->leads && p->begun && log_is_open(p->log)) replica_move_mark(p);
 }
 
@@ -252,7 +252,7 @@ static void take_next_roles(struct replica *p, void *arg) { /* on a worker */
         topic_unref(role->topic);
         free(role);
     }
-    move_mark_if_leader(p); /* it has stood still while the roles waited */
+    replica_try_commit(p); /* it has stood still while the roles waited */
 }
 
 static void post_role_job(struct replica *p);
@@ -495,7 +495,7 @@ static void apply_config(struct replica *p, void *unused) {
     if (p->deleted) return;
 
     log_apply_config(p->log);
-    move_mark_if_leader(p); /* fewer replicas may be enough now, and no other event may trigger the check */
+    replica_try_commit(p); /* fewer replicas may be enough now, and no other event may trigger the check */
 }
 
 /* The configuration is in force at once. False: whoever has the log's lock may still use the former one. */

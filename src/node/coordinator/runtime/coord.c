@@ -102,6 +102,7 @@ void coord_partition_set_due(struct coord_partition *p) {
     if (p->state == COORD_ACTIVE && at != INT64_MAX) at -= clock_ahead_ms();
     if (p->due_first && p->due_first->deadline_ms < at) at = p->due_first->deadline_ms;
     if (p->reads && p->reads_wait_until < at) at = p->reads_wait_until;
+    if (p->state == COORD_ACTIVE && p->ask_at < at) at = p->ask_at;
     if (heap_has(&p->due)) {
         if (p->due.key == at) return;
         heap_remove(&c->due, &p->due);
@@ -116,7 +117,10 @@ static void run_timers(struct coord_partition *p) {
     struct shard_result r;
 
     coord_expire_waits(p, loop_now(c->loop));
-    if (c->kind->tick(p->shard, coord_now(c), &r)) coord_finish_step(p, NULL, &r);
+    if (p->ask_at <= loop_now(c->loop))
+        coord_ask_committed_again(p);
+    else if (c->kind->tick(p->shard, coord_now(c), &r))
+        coord_finish_step(p, NULL, &r);
     coord_partition_set_due(p);
 }
 
@@ -155,7 +159,7 @@ enum news_kind {
     NEWS_ELECTED,
     NEWS_RESIGNED,
     NEWS_COMMITTED,
-    NEWS_COMMIT_FAILED,
+    NEWS_COMMIT_UNKNOWN,
     NEWS_TOPICS,
     NEWS_METADATA,
     NEWS_TIMERS
@@ -200,7 +204,8 @@ static void run_held_timers(struct coord_partition *p, int64_t due_until_ms) {
     p->holds_timers = false;
     for (int i = 0; i < TICKS && !p->writes && heap_has(&p->due) && p->due.key <= due_until_ms; i++) {
         coord_expire_waits(p, loop_now(p->coord->loop));
-        if (p->coord->kind->deadline(p->shard) <= due_until_ms + clock_ahead_ms()) run_timers(p);
+        bool is_shard_due = p->coord->kind->deadline(p->shard) <= due_until_ms + clock_ahead_ms();
+        if (is_shard_due || p->ask_at <= due_until_ms) run_timers(p);
         coord_partition_set_due(p);
     }
 }
@@ -239,12 +244,6 @@ static void take_image(struct coord *c, const struct news *m) {
     }
 }
 
-/* The news of a failed commit may be about an earlier shard. */
-static bool awaits_commit(const struct coord_partition *p, int64_t offset) {
-    return p->state == COORD_ACTIVE && offset <= p->written &&
-           (p->committed < offset || p->unsettled == offset);
-}
-
 static void on_news(struct mail *mail) {
     struct news *m = (struct news *)mail;
     struct coord *c = m->coord;
@@ -261,8 +260,8 @@ static void on_news(struct mail *mail) {
     case NEWS_COMMITTED:
         if (p && p->state == COORD_ACTIVE) coord_on_committed(p, m->offset);
         break;
-    case NEWS_COMMIT_FAILED:
-        if (p && awaits_commit(p, m->offset)) coord_partition_reload(p);
+    case NEWS_COMMIT_UNKNOWN:
+        if (p && p->state == COORD_ACTIVE) coord_ask_committed_later(p);
         break;
     case NEWS_TOPICS: forget_topics(c, m); break;
     case NEWS_METADATA: take_image(c, m); break;
@@ -291,8 +290,8 @@ void coord_resigned(struct coord *c, int32_t partition) { post(c, NEWS_RESIGNED,
 void coord_committed(struct coord *c, int32_t partition, int64_t offset) {
     post(c, NEWS_COMMITTED, partition, -1, offset);
 }
-void coord_commit_failed(struct coord *c, int32_t partition, int64_t offset) {
-    post(c, NEWS_COMMIT_FAILED, partition, -1, offset);
+void coord_commit_unknown(struct coord *c, int32_t partition) {
+    post(c, NEWS_COMMIT_UNKNOWN, partition, -1, 0);
 }
 
 void coord_metadata(struct coord *c, struct image *image, const struct kstr *changed, int32_t n, bool added) {

@@ -49,7 +49,7 @@ struct coord_batch {
     /* The outcome. */
     int16_t error;  /* a Kafka error code; NOT_LEADER_OR_FOLLOWER if the leader epoch is another one */
     int64_t next;   /* the offset after the batch */
-    bool committed; /* false: coord_committed() or coord_commit_failed() follows, or has been called */
+    bool committed; /* false: coord_committed() will follow, or has been called meanwhile */
 };
 
 /* The operations on partitions that the runtime needs. */
@@ -68,9 +68,9 @@ struct coord_log_ops {
      * one.
      */
     const void *(*lane)(void *arg, int32_t partition);
-    /* Worker. Is everything before `offset` committed? If not, coord_committed() or coord_commit_failed()
-     * will follow. NULL: whatever can be read is committed. */
-    bool (*committed)(void *arg, int32_t partition, int64_t offset);
+    /* Worker. Does this node lead in that epoch, and is everything before `offset` committed? If not,
+     * coord_committed() or coord_commit_unknown() will follow. NULL: whatever can be read is committed. */
+    bool (*committed)(void *arg, int32_t partition, int32_t leader_epoch, int64_t offset);
     /* Worker: up to where the log is known to be committed. Only with `committed`. */
     int64_t (*high_watermark)(void *arg, int32_t partition);
     /* Coordinator's thread: does the partition's disk hang? Takes no log's lock. NULL: it never does. */
@@ -153,9 +153,9 @@ void coord_resigned(struct coord *c, int32_t partition);
 void coord_appended(struct coord_batch *batch);
 /* [any] The log's high watermark is at `offset`. */
 void coord_committed(struct coord *c, int32_t partition, int64_t offset);
-/* [any] The log will not report when `offset` is committed: what lies before it may be lost, or not. A shard
- * that is still waiting for that is loaded again, even if no resignation follows. */
-void coord_commit_failed(struct coord *c, int32_t partition, int64_t offset);
+/* [any] The log has stopped waiting for a commit, although its records are still there. Unless a resignation
+ * follows, the coordinator asks again after a pause. */
+void coord_commit_unknown(struct coord *c, int32_t partition);
 /* [any] Topics were deleted. Copies its arguments. */
 void coord_topics_deleted(struct coord *c, const struct kstr *names, const struct uuid *ids, int32_t n);
 /* [any] This image is now the cluster's metadata; takes a reference. changed: names of topics that were

@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "kafka/wire/kerr.h"
 
-enum { FIRST_RETRY_MS = 10, RELOAD_MS = 100 };
+enum { FIRST_RETRY_MS = 10 };
 
 static void reserve(struct coord *c, int32_t index) {
     if (index < c->cap) return;
@@ -89,22 +89,6 @@ bool coord_partition_hold(struct coord_partition *p, struct mail *m) {
 
 /* ---- life ---- */
 
-static struct coord_partition *create_partition(struct coord *c, int32_t index, int32_t leader_epoch) {
-    struct coord_partition *p = c->partitions[index] = xcalloc(1, sizeof *p);
-    *p = (struct coord_partition){
-        .coord = c,
-        .index = index,
-        .leader_epoch = leader_epoch,
-        .again = -1,
-        .unsettled = -1,
-        .retry_at = INT64_MAX,
-        .retry_ms = FIRST_RETRY_MS,
-    };
-    coord_partition_create_shard(p);
-    coord_measure_state(c->config->measures, -1, COORD_LOADING);
-    return p;
-}
-
 void coord_partition_open(struct coord *c, int32_t index, int32_t leader_epoch) {
     reserve(c, index);
     struct coord_partition *p = c->partitions[index];
@@ -120,7 +104,20 @@ void coord_partition_open(struct coord *c, int32_t index, int32_t leader_epoch) 
         return;
     }
     if (p) coord_partition_close(p);
-    coord_load_start(create_partition(c, index, leader_epoch));
+    p = c->partitions[index] = xcalloc(1, sizeof *p);
+    *p = (struct coord_partition){
+        .coord = c,
+        .index = index,
+        .leader_epoch = leader_epoch,
+        .again = -1,
+        .unsettled = -1,
+        .ask_at = INT64_MAX,
+        .retry_at = INT64_MAX,
+        .retry_ms = FIRST_RETRY_MS,
+    };
+    coord_partition_create_shard(p);
+    coord_measure_state(c->config->measures, -1, COORD_LOADING);
+    coord_load_start(p);
 }
 
 void coord_partition_close(struct coord_partition *p) {
@@ -147,19 +144,4 @@ void coord_partition_close(struct coord_partition *p) {
     c->kind->destroy(p->shard);
     old_keys_free(&p->old_keys);
     free(p);
-}
-
-/* Mostly the resignation is on its way. The pause saves a load then, and keeps a disk that fails every flush
- * from being read without end. */
-void coord_partition_reload(struct coord_partition *p) {
-    struct coord *c = p->coord;
-    int32_t index = p->index, leader_epoch = p->leader_epoch;
-    ASSERT(p->state == COORD_ACTIVE && !p->writes);
-
-    coord_partition_close(p);
-    if (c->stopped) return;
-
-    p = create_partition(c, index, leader_epoch);
-    p->retry_at = loop_now(c->loop) + RELOAD_MS;
-    coord_partition_set_due(p);
 }

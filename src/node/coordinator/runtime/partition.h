@@ -65,8 +65,9 @@ struct coord_partition {
     bool writes;
     struct coord_write write;
     struct mail *held, **last_held;
-    bool holds_timers;      /* one of the held letters runs its timers */
-    bool is_load_committed; /* the worker's answer to coord_ask_committed */
+    bool holds_timers;     /* one of the held letters runs its timers */
+    bool is_end_committed; /* the worker's answer to coord_ask_committed */
+    int64_t ask_at;        /* when to ask that again: monotonic ms, INT64_MAX: never */
     int load_result;
     int64_t loaded_records, load_began_ms, load_ahead_ms, load_wall_ms;
     /* when to try a load again: monotonic, INT64_MAX: no load waits; and how long to wait the next time */
@@ -104,8 +105,6 @@ void coord_partition_open(struct coord *c, int32_t index, int32_t leader_epoch);
 /* Replaces the shard, if there is one, by an empty one. */
 void coord_partition_create_shard(struct coord_partition *p);
 void coord_partition_close(struct coord_partition *p);
-/* Closes an active partition, which frees p, and loads it again after a pause. */
-void coord_partition_reload(struct coord_partition *p);
 void coord_partition_set_due(struct coord_partition *p);
 /* Around an append. The end delivers the letters that were held, which may free the partition. */
 void coord_partition_begin_write(struct coord_partition *p);
@@ -136,6 +135,9 @@ void coord_write_marker(struct coord_partition *p, struct coord_op *op);
 void coord_on_committed(struct coord_partition *p, int64_t offset);
 /* The partition was loaded up to p->written: is that committed? It counts as a write until it knows. */
 void coord_ask_committed(struct coord_partition *p);
+/* No news of a commit will come by itself. The first sets p->ask_at, and the second is called then. */
+void coord_ask_committed_later(struct coord_partition *p);
+void coord_ask_committed_again(struct coord_partition *p);
 void coord_expire_waits(struct coord_partition *p, int64_t now_ms);
 void coord_fail_waits(struct coord_partition *p, int16_t error);
 

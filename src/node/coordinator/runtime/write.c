@@ -22,7 +22,10 @@
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/runtime/partition.h"
 
-enum { READ_WAIT_SHARE = 5 }; /* reads wait for a fifth of the time that a write may take */
+enum {
+    READ_WAIT_SHARE = 5, /* reads wait for a fifth of the time that a write may take */
+    ASK_PAUSE_MS = 50,
+};
 
 /* ---- batches ---- */
 
@@ -266,26 +269,41 @@ static void settle_loaded(struct coord_partition *p) {
     coord_release_reads(p);
 }
 
-static void check_load(struct job *j) { /* worker */
+static void check_end(struct job *j) { /* worker */
     struct coord_partition *p = container_of(j, struct coord_partition, load);
     const struct coord_log_ops *ops = &p->coord->ops;
-    p->is_load_committed = !ops->committed || ops->committed(ops->arg, p->index, p->written);
+    p->is_end_committed = !ops->committed || ops->committed(ops->arg, p->index, p->leader_epoch, p->written);
 }
 
-static void on_load_checked(struct mail *m) {
+static void on_end_checked(struct mail *m) {
     struct coord_partition *p = container_of(m, struct coord_partition, load.mail);
-    if (p->is_load_committed) {
+    if (p->is_end_committed) {
         set_committed(p, p->written);
-        settle_loaded(p);
+        coord_on_committed(p, p->written);
     }
     coord_partition_end_write(p);
+}
+
+static void ask_log(struct coord_partition *p) {
+    coord_partition_begin_write(p);
+    coord_load_submit(p, check_end, on_end_checked);
 }
 
 void coord_ask_committed(struct coord_partition *p) {
     p->unsettled = p->written;
     p->reads_wait_until = loop_now(p->coord->loop) + p->coord->config->write_timeout_ms / READ_WAIT_SHARE;
-    coord_partition_begin_write(p);
-    coord_load_submit(p, check_load, on_load_checked);
+    ask_log(p);
+}
+
+/* The shard stays. One that was loaded again in the same epoch would repeat markers that are under way. */
+void coord_ask_committed_later(struct coord_partition *p) {
+    if (p->ask_at == INT64_MAX) p->ask_at = loop_now(p->coord->loop) + ASK_PAUSE_MS;
+    coord_partition_set_due(p);
+}
+
+void coord_ask_committed_again(struct coord_partition *p) {
+    p->ask_at = INT64_MAX;
+    if (p->unsettled >= 0 || p->committed < p->written) ask_log(p);
 }
 
 void coord_on_committed(struct coord_partition *p, int64_t offset) {

@@ -111,13 +111,14 @@ struct commit_note {
     int32_t partition;
 };
 
-/* Any thread. The high watermark counts, however many have what is below it. */
+/* Any thread. The high watermark counts, however many have what is below it. After OE_NOT_LEADER what is
+ * written may be lost, so the answers time out, or the shard goes. A failed flush has lost nothing yet. */
 static void on_committed(void *arg, int64_t next, int err) {
     struct commit_note *f = arg;
     if (!err || err == OE_TOO_FEW)
         coord_committed(f->owner->coord, f->partition, next);
-    else
-        coord_commit_failed(f->owner->coord, f->partition, next);
+    else if (err != OE_NOT_LEADER)
+        coord_commit_unknown(f->owner->coord, f->partition);
     free(f);
 }
 
@@ -186,14 +187,21 @@ static int16_t append(void *arg, int32_t partition, struct coord_batch *batch) {
 
 static void on_loaded_committed(struct commit_waiter *w, int err) { on_committed(w, w->offset, err); }
 
-static bool is_committed(void *arg, int32_t partition, int64_t offset) { /* worker */
+static bool is_committed(void *arg, int32_t partition, int32_t leader_epoch, int64_t offset) { /* worker */
     struct coordinator *k = arg;
     struct replica *p = replica_of(k, partition);
-    if (!p) return false; /* it is about to learn that it does not lead */
+    if (!p) {
+        coord_commit_unknown(k->coord, partition);
+        return false;
+    }
 
+    /* A replica may take its roles after the coordinator has heard of them. In an earlier epoch it has yet
+     * to resign, which would fail the waiter. In a later one, another may have led since the load. */
     log_lock(p->log);
-    bool leads = replica_leads(p), committed = leads && replica_has_committed(p, offset);
-    bool is_in_log = leads && offset <= log_end_offset(p->log); /* another may have led since the load */
+    bool is_in_log = replica_leads(p) && p->leader_epoch == leader_epoch && offset <= log_end_offset(p->log);
+    if (is_in_log && !replica_has_committed(p, offset)) replica_try_commit(p);
+
+    bool committed = is_in_log && replica_has_committed(p, offset);
     if (is_in_log && !committed) {
         struct commit_note *f = xmalloc(sizeof *f);
         *f = (struct commit_note){.waiter = {.offset = offset, .committed = on_loaded_committed},
@@ -201,9 +209,10 @@ static bool is_committed(void *arg, int32_t partition, int64_t offset) { /* work
                                   .partition = partition};
         replica_await(p, &f->waiter);
     }
-    if (!is_in_log) coord_commit_failed(k->coord, partition, offset);
     log_unlock(p->log);
     replica_unref(p);
+
+    if (!is_in_log) coord_commit_unknown(k->coord, partition);
     return committed;
 }
 

@@ -139,7 +139,7 @@ static int fake_read(void *arg, int32_t partition, int64_t offset, struct strbuf
     return err;
 }
 
-static bool fake_committed(void *arg, int32_t partition, int64_t offset) {
+static bool fake_committed(void *arg, int32_t partition, int32_t leader_epoch, int64_t offset) {
     struct world *w = arg;
     return w->settled < 0 || offset <= w->settled;
 }
@@ -623,26 +623,39 @@ static void late_commit(void **state) {
     end(w);
 }
 
-/* The replica may resign and lead again before the coordinator hears of either. */
-static void commit_fails_without_a_resignation(void **state) {
+/* A flush has failed, and the next one succeeds without any news. */
+static void unknown_commit_is_asked_for(void **state) {
+    struct world *w = begin();
+    elect_all(w);
+    w->slow = true;
+    struct ask *a = commit(w, "g", 5);
+    await(submit(w, GROUP_API_DESCRIBE, 5, &KSTR("g")));
+    assert_false(is_answered(a));
+
+    coord_commit_unknown(w->coord, part_of("g"));
+    assert_int_equal(commit_error(await(a)), KERR_NONE);
+    end(w);
+}
+
+/* The replica had not taken its role yet when the shard was loaded. */
+static void unknown_end_is_asked_for(void **state) {
     struct world *w = begin();
     int16_t error;
     int part = part_of("g");
-    elect_all(w);
-    assert_int_equal(committed(w, "g", 5), KERR_NONE);
-    coord_commit_failed(w->coord, part, 1); /* late: that offset is committed */
-    assert_int_equal(committed(w, "g", 6), KERR_NONE);
+    log_batch(w, part, -1, "01");
+    log_batch(w, part, -1, "02");
+    w->settled = 1;
+    w->config.write_timeout_ms = 100;
+    elect(w, part);
+    assert_int_equal(fetch_offset(w, "g", false, &error), 1);
 
-    w->slow = true;
-    struct ask *a = commit(w, "g", 7);
-    await(submit(w, GROUP_API_DESCRIBE, 5, &KSTR("g")));
-    coord_commit_failed(w->coord, part, 3);
-    assert_int_equal(commit_error(await(a)), KERR_NOT_COORDINATOR);
-
-    w->slow = false;
-    settle(w);
-    assert_int_equal(fetch(w, "g", &error), 7);
-    assert_int_equal(committed(w, "g", 8), KERR_NONE);
+    w->settled = 2;
+    coord_commit_unknown(w->coord, part);
+    while (fetch_offset(w, "g", false, &error) == 1) {
+        arena_free(&w->asks[--w->asks_n].arena);
+        pause_ms(5);
+    }
+    assert_int_equal(fetch_offset(w, "g", false, &error), 2);
     end(w);
 }
 
@@ -849,6 +862,10 @@ static void list_counts_the_partitions_that_it_covers(void **state) {
     coord_form_team(team, 2);
     coord_elected(w->coord, 0, 0);
     while (coord_count_active(w->coord) < 1) pause_ms(1);
+
+    /* It is active a moment before it takes requests. A list that waited for that could meet the next load. */
+    assert_int_equal(part_of("d"), 0);
+    await(submit(w, GROUP_API_DESCRIBE, 5, &KSTR("d")));
 
     struct ask *list = submit(w, GROUP_API_LIST, 5, &q);
     coord_elected(w->coord, 2, 0);
@@ -1058,7 +1075,8 @@ int main(void) {
         cmocka_unit_test(read_while_a_write_hangs),
         cmocka_unit_test(list_while_a_write_hangs),
         cmocka_unit_test(late_commit),
-        cmocka_unit_test(commit_fails_without_a_resignation),
+        cmocka_unit_test(unknown_commit_is_asked_for),
+        cmocka_unit_test(unknown_end_is_asked_for),
         cmocka_unit_test(commit_times_out),
         cmocka_unit_test(append_fails),
         cmocka_unit_test(resign_while_waiting),
