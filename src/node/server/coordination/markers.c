@@ -442,12 +442,41 @@ static void send_report(struct marker_job *j) {
     coord_submit_here(j->all->txn, &j->op);
 }
 
-static void report_completion(struct mail *m) { send_report(container_of(m, struct marker_job, mail)); }
+/* Does this broker coordinate the transaction still? */
+static bool is_ours(const struct marker_job *j, const struct image *i) {
+    struct kstr topic = coordinators_topic(j->all->node->coordinators, COORDINATOR_TXN);
+    int32_t index = coord_partition_of(j->all->txn, j->id);
+    const struct partition *p = image_partition(i, topic.s, (size_t)topic.len, index);
+    return p && p->leader == j->all->node->id;
+}
 
-/* Any thread. After an error this node does not stay the coordinator. */
+/* The job ends instead if this node stops, or no longer coordinates the transaction. */
+static void retry_later(struct marker_job *j, bool ours) {
+    j->all->running--;
+    if (j->all->stopped || !ours) {
+        free_job(j);
+        return;
+    }
+    loop_timer_set(j->all->loop, &j->timer, loop_now(j->all->loop) + j->retry_ms);
+    j->retry_ms = j->retry_ms * 2 < LAST_RETRY_MS ? j->retry_ms * 2 : LAST_RETRY_MS;
+}
+
+static void report_completion(struct mail *m) {
+    struct marker_job *j = container_of(m, struct marker_job, mail);
+    if (j->marked.stage == TXN_COMPLETED_DURABLY) {
+        send_report(j);
+        return;
+    }
+
+    struct image *image = node_image(j->all->node);
+    retry_later(j, is_ours(j, image));
+    image_unref(image);
+}
+
+/* Any thread. A flush can fail while this node stays the coordinator, such as for want of descriptors. */
 static void on_completion_flushed(void *job, int64_t next, int err) {
     struct marker_job *j = job;
-    j->marked.stage = TXN_COMPLETED_DURABLY;
+    if (!err) j->marked.stage = TXN_COMPLETED_DURABLY;
     j->mail.deliver = report_completion;
     loop_post(j->all->loop, &j->mail);
 }
@@ -481,14 +510,6 @@ static bool exists(const struct node *n, const struct image *i, const struct mar
     struct replica *p = replicas_get(n->partitions->replicas, s->topic.s, (size_t)s->topic.len, s->partition);
     if (p) replica_unref(p);
     return p;
-}
-
-/* Does this broker coordinate the transaction still? */
-static bool is_ours(const struct marker_job *j, const struct image *i) {
-    struct kstr topic = coordinators_topic(j->all->node->coordinators, COORDINATOR_TXN);
-    int32_t index = coord_partition_of(j->all->txn, j->id);
-    const struct partition *p = image_partition(i, topic.s, (size_t)topic.len, index);
-    return p && p->leader == j->all->node->id;
 }
 
 /* The log needs no marker of this transaction, or cannot have one. POLICY_VIOLATION: it is a mirror. */
@@ -525,13 +546,7 @@ static void on_settled(struct mail *m) {
         report_to_txn_coordinator(j, fenced);
         return;
     }
-    j->all->running--;
-    if (j->all->stopped || !ours) {
-        free_job(j);
-        return;
-    }
-    loop_timer_set(j->all->loop, &j->timer, loop_now(j->all->loop) + j->retry_ms);
-    j->retry_ms = j->retry_ms * 2 < LAST_RETRY_MS ? j->retry_ms * 2 : LAST_RETRY_MS;
+    retry_later(j, ours);
 }
 
 static void on_done(struct marker_write *w) { /* any thread */
@@ -548,7 +563,10 @@ static void on_retry(struct timer *t) {
     }
 
     j->all->running++;
-    run(j);
+    if (j->marked.stage == TXN_MARKED_DURABLY)
+        await_state_on_disk(j, on_completion_flushed);
+    else
+        run(j);
 }
 
 static struct kstr copy(char **at, struct kstr s) {
