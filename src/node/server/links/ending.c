@@ -472,6 +472,7 @@ static bool read_commits(struct verb *v) {
         epochs = sum_coordinator_epochs(w);
 
         bool is_read = is_ready && groups_read(w, work_timeout(w, GROUPS_MS), stable) >= began;
+        if (is_read) work_clear(w); /* a pass may have failed after an earlier one had read everything */
         if (is_read && !find_current_leaders(v)) return false;
         if (is_read && sum_coordinator_epochs(w) == epochs && coordinators_are_ready(w)) break;
         if (is_read || !is_ready) began = INT64_MAX;
