@@ -21,6 +21,7 @@
 #include "node/storage/rewinds.h"
 #include "node/storage/repair/damage.h"
 #include "sim/cluster.h"
+#include "sim/settings.h"
 
 enum { CHUNK = 64 << 10 };
 
@@ -152,8 +153,9 @@ void watch_quorum(struct member *m) {
     m->abstains = !s.leader || s.abstains;
     if (!s.leader) return; /* a node that has just started has no status yet */
 
-    /* A victim may have lost every record of its epoch. It must not vote until it has caught up. */
-    bool may_go_back = m == m->cluster->victim && s.abstains;
+    /* A victim may have lost every record of its epoch. It must not vote until it has caught up (R-93). One
+     * that is only a broker never votes, so it has promised nothing, and has nothing to abstain from. */
+    bool may_go_back = m == m->cluster->victim && (s.abstains || !member_is_controller(m));
     if (s.epoch < *epoch && may_go_back) return;
     if (s.epoch < *epoch)
         client_history_broken(h, "C5: node %d goes back in the quorum, from epoch %d to %d", id, *epoch,
