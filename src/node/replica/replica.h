@@ -42,8 +42,9 @@ struct waiter {
 
 /* Waits until the log is safe up to an offset. `committed` is called exactly once, on any thread and with the
  * log's lock held: it must hand over to its own thread and must not call replicas. err: 0; OE_NOT_LEADER:
- * the records may be lost, even if this replica still leads, or leads again; OE_NOTFOUND: the topic is gone; OE_TOO_FEW: the records are committed, but
- * fewer than min.insync.replicas have them; or the error of the disk. */
+ * the records may be lost, even if this replica still leads, or leads again; OE_NOTFOUND: the topic is gone;
+ * OE_TOO_FEW: the records are committed, but fewer than min.insync.replicas have them; or the error of the
+ * disk. */
 struct commit_waits {
     struct commit_waiter *first, *last;
 };
@@ -240,12 +241,12 @@ bool replica_has_committed(const struct replica *p, int64_t offset);
 /* On the leader, after replica_advance, if the offset is not committed yet: notifies w when the high
  * watermark has passed it. */
 void replica_await(struct replica *p, struct commit_waiter *w);
-/* If it leads and its log is open: moves the high watermark as far as it may, and begins the flush that this
- * may need. Nothing else repeats a flush that has failed. [locked] */
-void replica_try_commit(struct replica *p);
 /* The same for this node's disk alone, if flush.messages asks for it (acks=1; a follower). */
 bool replica_has_flushed(const struct replica *p, int64_t offset);
 void replica_await_disk(struct replica *p, struct commit_waiter *w);
+/* If it leads and its log is open: moves the high watermark as far as it may, and begins the flush that this
+ * may need. A failed flush is not retried by itself. [locked] */
+void replica_try_commit(struct replica *p);
 /* Cancels the wait. true: w will not be notified; false: it was notified already, or is not waiting. */
 bool replica_forget(struct replica *p, struct commit_waiter *w);
 

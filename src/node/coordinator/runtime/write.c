@@ -303,7 +303,14 @@ void coord_ask_committed_later(struct coord_partition *p) {
 
 void coord_ask_committed_again(struct coord_partition *p) {
     p->ask_at = INT64_MAX;
-    if (p->unsettled >= 0 || p->committed < p->written) ask_log(p);
+    if (p->unsettled < 0 && p->committed >= p->written) return;
+
+    /* A question that hangs would hold back the resignation and the timeouts. */
+    const struct coord_log_ops *ops = &p->coord->ops;
+    if (ops->hangs && ops->hangs(ops->arg, p->index))
+        coord_ask_committed_later(p);
+    else
+        ask_log(p);
 }
 
 void coord_on_committed(struct coord_partition *p, int64_t offset) {
@@ -315,12 +322,20 @@ void coord_on_committed(struct coord_partition *p, int64_t offset) {
 }
 
 /* A shard with waits_for_commit continues to wait, but no request does. */
-static void give_up(struct coord_partition *p, struct coord_wait *w) {
+static void give_up(struct coord_partition *p, struct coord_wait *w, int16_t error) {
     struct coord_op *op = w->op;
     ASSERT(p->due_first == w); /* all wait for the same time */
     p->due_first = w->next;
     w->op = NULL;
-    if (op) coord_answer_error(op, p->coord->kind->error_for_client(op->api, KERR_REQUEST_TIMED_OUT));
+    if (op) coord_answer_error(op, p->coord->kind->error_for_client(op->api, error));
+}
+
+void coord_on_commit_failed(struct coord_partition *p, int64_t offset) {
+    if (!p->coord->kind->waits_for_commit)
+        while (p->waiting && p->waiting->offset <= offset) end_wait(p, KERR_NOT_COORDINATOR);
+    else
+        while (p->due_first && p->due_first->offset <= offset) give_up(p, p->due_first, KERR_NOT_COORDINATOR);
+    coord_partition_set_due(p);
 }
 
 void coord_expire_waits(struct coord_partition *p, int64_t now_ms) {
@@ -328,7 +343,8 @@ void coord_expire_waits(struct coord_partition *p, int64_t now_ms) {
     if (!p->coord->kind->waits_for_commit)
         while (p->waiting && p->waiting->deadline_ms <= now_ms) end_wait(p, KERR_REQUEST_TIMED_OUT);
     else
-        while (p->due_first && p->due_first->deadline_ms <= now_ms) give_up(p, p->due_first);
+        while (p->due_first && p->due_first->deadline_ms <= now_ms)
+            give_up(p, p->due_first, KERR_REQUEST_TIMED_OUT);
 }
 
 void coord_fail_waits(struct coord_partition *p, int16_t error) {

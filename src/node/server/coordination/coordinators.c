@@ -106,18 +106,20 @@ static struct replica *replica_of(struct coordinator *k, int32_t partition) {
 
 /* What is not committed at once. */
 struct commit_note {
-    struct commit_waiter waiter; /* waits for the commit of what a shard found when it was loaded */
+    struct commit_waiter waiter; /* only for is_committed */
     struct coordinator *owner;
     int32_t partition;
 };
 
-/* Any thread. The high watermark counts, however many have what is below it. After OE_NOT_LEADER what is
- * written may be lost, so the answers time out, or the shard goes. A failed flush has lost nothing yet. */
+/* Any thread. The high watermark counts, however many have what is below it. A failed flush has
+ * lost nothing yet. */
 static void on_committed(void *arg, int64_t next, int err) {
     struct commit_note *f = arg;
     if (!err || err == OE_TOO_FEW)
         coord_committed(f->owner->coord, f->partition, next);
-    else if (err != OE_NOT_LEADER)
+    else if (err == OE_NOT_LEADER)
+        coord_commit_failed(f->owner->coord, f->partition, next);
+    else
         coord_commit_unknown(f->owner->coord, f->partition);
     free(f);
 }
@@ -185,7 +187,7 @@ static int16_t append(void *arg, int32_t partition, struct coord_batch *batch) {
     return KERR_NONE;
 }
 
-static void on_loaded_committed(struct commit_waiter *w, int err) { on_committed(w, w->offset, err); }
+static void on_end_committed(struct commit_waiter *w, int err) { on_committed(w, w->offset, err); }
 
 static bool is_committed(void *arg, int32_t partition, int32_t leader_epoch, int64_t offset) { /* worker */
     struct coordinator *k = arg;
@@ -195,18 +197,20 @@ static bool is_committed(void *arg, int32_t partition, int32_t leader_epoch, int
         return false;
     }
 
-    /* A replica may take its roles after the coordinator has heard of them. In an earlier epoch it has yet
-     * to resign, which would fail the waiter. In a later one, another may have led since the load. */
+    /* The replica may lag behind the coordinator. If its epoch is older, it may still resign and fail the
+     * waiter. If it is newer, another node may have led since the load. */
     log_lock(p->log);
     bool is_in_log = replica_leads(p) && p->leader_epoch == leader_epoch && offset <= log_end_offset(p->log);
-    if (is_in_log && !replica_has_committed(p, offset)) replica_try_commit(p);
+    if (is_in_log && !replica_has_committed(p, offset)) {
+        is_in_log = !replica_open(p, clock_wall_ms());
+        replica_try_commit(p);
+    }
 
     bool committed = is_in_log && replica_has_committed(p, offset);
     if (is_in_log && !committed) {
         struct commit_note *f = xmalloc(sizeof *f);
-        *f = (struct commit_note){.waiter = {.offset = offset, .committed = on_loaded_committed},
-                                  .owner = k,
-                                  .partition = partition};
+        *f = (struct commit_note){
+            .waiter = {.offset = offset, .committed = on_end_committed}, .owner = k, .partition = partition};
         replica_await(p, &f->waiter);
     }
     log_unlock(p->log);

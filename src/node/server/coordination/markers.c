@@ -450,7 +450,7 @@ static bool is_ours(const struct marker_job *j, const struct image *i) {
     return p && p->leader == j->all->node->id;
 }
 
-/* The job ends instead if this node stops, or no longer coordinates the transaction. */
+/* Sets the retry timer, or frees the job if this node stops or no longer coordinates the transaction. */
 static void retry_later(struct marker_job *j, bool ours) {
     j->all->running--;
     if (j->all->stopped || !ours) {

@@ -651,11 +651,27 @@ static void unknown_end_is_asked_for(void **state) {
 
     w->settled = 2;
     coord_commit_unknown(w->coord, part);
-    while (fetch_offset(w, "g", false, &error) == 1) {
+    for (int tries = 0; tries < 10000 && fetch_offset(w, "g", false, &error) == 1; tries++) {
         arena_free(&w->asks[--w->asks_n].arena);
         pause_ms(5);
     }
     assert_int_equal(fetch_offset(w, "g", false, &error), 2);
+    end(w);
+}
+
+/* A repair has given the first record up, and the node still leads. */
+static void later_commit_acknowledges_no_lost_record(void **state) {
+    struct world *w = begin();
+    int part = part_of("g");
+    elect_all(w);
+    w->slow = true;
+    struct ask *lost = commit(w, "g", 5), *later = commit(w, "g", 6);
+    await(submit(w, GROUP_API_DESCRIBE, 5, &KSTR("g")));
+
+    coord_commit_failed(w->coord, part, 1);
+    coord_committed(w->coord, part, 2);
+    assert_int_equal(commit_error(await(lost)), KERR_NOT_COORDINATOR);
+    assert_int_equal(commit_error(await(later)), KERR_NONE);
     end(w);
 }
 
@@ -863,7 +879,7 @@ static void list_counts_the_partitions_that_it_covers(void **state) {
     coord_elected(w->coord, 0, 0);
     while (coord_count_active(w->coord) < 1) pause_ms(1);
 
-    /* It is active a moment before it takes requests. A list that waited for that could meet the next load. */
+    /* It is active a moment before it takes requests. A list that waited could meet the next load. */
     assert_int_equal(part_of("d"), 0);
     await(submit(w, GROUP_API_DESCRIBE, 5, &KSTR("d")));
 
@@ -1075,6 +1091,7 @@ int main(void) {
         cmocka_unit_test(read_while_a_write_hangs),
         cmocka_unit_test(list_while_a_write_hangs),
         cmocka_unit_test(late_commit),
+        cmocka_unit_test(later_commit_acknowledges_no_lost_record),
         cmocka_unit_test(unknown_commit_is_asked_for),
         cmocka_unit_test(unknown_end_is_asked_for),
         cmocka_unit_test(commit_times_out),
