@@ -53,8 +53,19 @@ static void set_sum(struct log *l, struct segment *s, struct index_sum sum) {
 
 /* ---- reading ---- */
 
+/* The markers must ascend from the segment's base. None is at offset 0, because it follows a record. */
+static bool is_in_order(const struct segment *s, const uint8_t *bytes, size_t len) {
+    int64_t previous = s->base ? s->base - 1 : 0;
+    for (size_t at = 0; at < len; at += ABORT_ENTRY) {
+        int64_t marker = decode_entry(bytes + at).last_offset;
+        if (marker <= previous) return false;
+        previous = marker;
+    }
+    return true;
+}
+
 /* The whole entries of the file, which the caller frees. 1: they differ from the sum. An index without a sum
- * is adopted, unless it ends within an entry: that also returns 1. */
+ * is adopted, unless it ends within an entry or is out of order: that also returns 1. */
 static int read_file(struct log *l, struct segment *s, uint8_t **bytes, size_t *len) {
     char path[LOG_PATH];
     *bytes = NULL;
@@ -67,7 +78,7 @@ static int read_file(struct log *l, struct segment *s, uint8_t **bytes, size_t *
 
     size_t rest = *len % ABORT_ENTRY;
     *len -= rest;
-    if (rest && !index_sum_is_known(s->sums.aborts)) return 1;
+    if (!index_sum_is_known(s->sums.aborts) && (rest || !is_in_order(s, *bytes, *len))) return 1;
 
     struct index_sum found = sum_of(*bytes, *len);
     if (!index_sum_is_known(s->sums.aborts)) set_sum(l, s, found);

@@ -129,12 +129,36 @@ static void an_index_that_ends_within_an_entry_is_not_adopted(void **state) {
     copy_destroy(c);
 }
 
+static void an_index_with_a_zeroed_entry_is_not_adopted(void **state) {
+    for (size_t zeroed = 0; zeroed < 3; zeroed++) {
+        struct copy *c = copy_create(4);
+        abort_transactions(c, 7, 12);
+        copy_stop(c, STOP_CLEAN);
+        copy_forget_checksums(c);
+
+        uint8_t bytes[3 * ENTRY_BYTES];
+        size_t size;
+        const uint8_t *found = sim_disk_bytes(c->disk, copy_path(0, ".txnindex"), &size);
+        assert_int_equal(size, sizeof bytes);
+        memcpy(bytes, found, size);
+        memset(bytes + zeroed * ENTRY_BYTES, 0, ENTRY_BYTES);
+        sim_disk_set_content(c->disk, copy_path(0, ".txnindex"), bytes, size);
+        copy_start(c);
+        assert_int_equal(find(c, 0, 3, 7), OE_CORRUPT);
+
+        log_complete(c->l, COPY_NOW);
+        assert_int_equal(find(c, 0, 12, 7), 0);
+        copy_destroy(c);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_range_is_found_while_the_index_grows),
         cmocka_unit_test(a_truncated_index_has_its_new_entries),
         cmocka_unit_test(only_the_needed_blocks_are_read_and_each_is_checked),
         cmocka_unit_test(an_index_that_ends_within_an_entry_is_not_adopted),
+        cmocka_unit_test(an_index_with_a_zeroed_entry_is_not_adopted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
