@@ -356,13 +356,25 @@ static int sync_cut(struct log *l) {
     return err ? err : fs_sync_dir(log_fs(l), dir);
 }
 
+/* The first segment goes last. If a crash left only later ones, the log would seem to start with them. */
+static int remove_all_segments(struct log *l, int64_t now_ms) {
+    struct log_open *o = l->open;
+    if (o->count > 1) {
+        char dir[LOG_PATH];
+        log_path(l, dir);
+        int err = log_remove_segments(l, 1, o->count - 1, now_ms);
+        if (err || (err = fs_sync_dir(log_fs(l), dir))) return err;
+    }
+    return log_remove_segments(l, 0, o->count, now_ms);
+}
+
 static int truncate_fully(struct log *l, int64_t start, int64_t now_ms) {
     struct log_open *o = l->open;
     struct producers *p = &o->producers;
     char dir[LOG_PATH];
     ASSERT(start >= 0 && !o->queued && !o->flushing);
     log_path(l, dir);
-    int err = log_remove_segments(l, 0, o->count, now_ms);
+    int err = remove_all_segments(l, now_ms);
     if (err || (err = sync_cut(l))) return err;
     ASSERT(!o->count && !l->size); /* all that was counted was of these segments */
     epochs_clear(&o->epochs);

@@ -574,6 +574,28 @@ static void no_deletion_of_its_own_is_missed(void **state) {
         }
 }
 
+/* A log that began later would look complete, and its replica would never fetch the records before it. */
+static void a_log_that_is_being_emptied_keeps_its_start(void **state) {
+    for (int cut = 0; cut < 2; cut++)
+        for (int n = 1, faulted = true; faulted; n++) {
+            struct copy *c = copy_create(5);
+            copy_append(c, 1, 22);
+            copy_stop(c, STOP_CLEAN);
+            copy_start(c);
+
+            sim_disk_fault_at(c->disk, n, cut ? SIM_POWER_CUT : SIM_KILL);
+            log_truncate_fully(c->l, 0, COPY_NOW);
+            faulted = sim_disk_faulted(c->disk);
+            sim_disk_fault_at(c->disk, 0, SIM_NONE);
+            logdir_abandon(c->d);
+            if (faulted) sim_disk_restart(c->disk);
+
+            copy_start(c);
+            assert_int_equal(log_start_offset(c->l), 0);
+            copy_destroy(c);
+        }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_removed_segment_is_missed),
@@ -598,6 +620,7 @@ int main(void) {
         cmocka_unit_test(an_earlier_list_of_segments_shows_a_removal),
         cmocka_unit_test(an_earlier_sum_shows_a_damaged_log_start),
         cmocka_unit_test(an_earlier_checkpoint_of_a_deleted_topic_deletes_nothing),
+        cmocka_unit_test(a_log_that_is_being_emptied_keeps_its_start),
         cmocka_unit_test(no_deletion_of_its_own_is_missed)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
