@@ -46,7 +46,8 @@ void txn_step_marked(struct txn_shard *s, const struct txn_event *event, struct 
     struct txn_entry *e = txn_find(s, in->id);
     r->answer = true;
     if (in->stage == TXN_COMPLETED_DURABLY) {
-        if (e) e->awaits_disk = false;
+        /* A job of a former epoch may have flushed the log before the completion was in it. */
+        if (e && e->markers_epoch == in->coordinator_epoch) e->awaits_disk = false;
         return;
     }
 

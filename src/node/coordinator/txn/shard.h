@@ -97,7 +97,7 @@ struct txn_marked {
     bool fenced;
     /* The markers of a durable transaction are reported twice: when they are on their disks, and again when
      * the completion is. */
-    enum { TXN_MARKED, TXN_MARKED_DURABLY, TXN_COMPLETED_DURABLY } stage;
+    enum txn_stage { TXN_MARKED, TXN_MARKED_DURABLY, TXN_COMPLETED_DURABLY } stage;
 };
 
 /* A request. All of it is borrowed until the answer. */

@@ -93,11 +93,33 @@ static void newer_epoch(void **state) {
     world_end(w);
 }
 
+/* The job of the former coordinator has flushed the log before the completion was in it. */
+static void former_job_proves_no_completion(void **state) {
+    struct world *w = world_begin();
+    struct client c = {.id = "a", .version = 2};
+    world_init(w, &c);
+    world_produce(w, &c, 0, 1);
+    world_end_txn(w, &c, true);
+    struct job former = w->jobs[0];
+    world_restart(w, -1);
+    struct job current = w->jobs[w->jobs_n - 1];
+
+    world_report(w, &current, TXN_MARKED_DURABLY, false);
+    assert_string_equal(world_state(w, "a"), "CompleteCommit");
+    world_report(w, &former, TXN_COMPLETED_DURABLY, false);
+    assert_int_equal(world_add(w, &c, 1), KERR_CONCURRENT_TRANSACTIONS);
+
+    world_report(w, &current, TXN_COMPLETED_DURABLY, false);
+    assert_int_equal(world_add(w, &c, 1), KERR_NONE);
+    world_end(w);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_prefix),
         cmocka_unit_test(every_prefix_of_a_fence),
         cmocka_unit_test(newer_epoch),
+        cmocka_unit_test(former_job_proves_no_completion),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

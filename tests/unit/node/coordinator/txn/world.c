@@ -264,19 +264,24 @@ bool world_mark(struct world *w, int job, int partition) {
     return true;
 }
 
+void world_report(struct world *w, const struct job *j, enum txn_stage stage, bool fenced) {
+    int16_t error;
+    struct txn_marked m = {.id = kstr_of(j->id),
+                           .producer_id = j->producer_id,
+                           .epoch = j->epoch,
+                           .coordinator_epoch = j->coordinator_epoch,
+                           .fenced = fenced,
+                           .stage = stage};
+    step(w, TXN_API_MARKED, &m, &error);
+}
+
 void world_deliver(struct world *w, int job) {
     struct job j = w->jobs[job];
-    int16_t error;
     bool fenced = false;
     for (int p = 0; p < WORLD_PARTITIONS; p++)
         if (j.to[p]) fenced |= !world_mark(w, job, p);
     w->jobs[job] = w->jobs[--w->jobs_n];
-    struct txn_marked m = {.id = kstr_of(j.id),
-                           .producer_id = j.producer_id,
-                           .epoch = j.epoch,
-                           .coordinator_epoch = j.coordinator_epoch,
-                           .fenced = fenced};
-    step(w, TXN_API_MARKED, &m, &error);
+    world_report(w, &j, TXN_MARKED, fenced);
 }
 
 void world_settle(struct world *w) {
