@@ -365,4 +365,50 @@ def a_marker_that_nothing_can_prove_gets_a_warning():
         wait_for(lambda: nodes[1].says(f"the transaction of producer {transaction['producerId']} stays open"), "the warning")
 
 
+@case(seconds=120, needs=())
+def a_coordinator_forgets_a_record_that_a_repair_gave_up():
+    """Only the leader has the record, so it is not committed. The empty batch that replaces it will be."""
+    state = "__transaction_state"
+    two_copies = {"transaction_state_log_replication_factor": 2, "transaction_state_log_min_isr": 2, "transaction_state_log_num_partitions": 1}
+    with Nodes("broker", "broker", "controller", broker_session_timeout_ms=3000, broker_heartbeat_interval_ms=200, **two_copies) as nodes:
+        nodes.create(nodes[1], "t", 1, 2)
+        wait_for(lambda: not nodes[1].ask("FindCoordinator", 3, keyType=1, key="id")["errorCode"], "a coordinator")
+        leader = nodes[nodes.in_sync(nodes[1], state, 2)[0]["leaderId"]]
+        follower = nodes[3 - leader.id]
+
+        def ask_coordinator(name, version, **fields):
+            """Returns the first answer without an error."""
+            answers = (node.ask(name, version, **fields) for node in (leader, follower))
+            return next((answer for answer in answers if answer and wire.errors_in(answer) == {0}), None)
+
+        made = wait_for(lambda: ask_coordinator("InitProducerId", 4, transactionalId="id", transactionTimeoutMs=600000), "an id")
+        add = {f"v3AndBelow{field[0].upper()}{field[1:]}": made[field] for field in ("producerId", "producerEpoch")}
+        add |= {"v3AndBelowTransactionalId": "id", "v3AndBelowTopics": [{"name": "t", "partitions": [0]}]}
+
+        (path,) = pathlib.Path(leader.data, f"{state}-0").glob("*.log")
+        committed = path.read_bytes()
+        follower.freeze()
+        with wire.Connection(leader.bootstrap) as c:
+            c.send("AddPartitionsToTxn", 3, **add)
+            wait_for(lambda: len(list(headers_of(path.read_bytes()))) > len(list(headers_of(committed))), "the record")
+        follower.kill()
+        nodes.in_sync(leader, state, 1)
+
+        with open(path, "r+b") as segment:
+            segment.seek(sum(len(raw) for _, raw in headers_of(committed)) + IN_RECORDS)
+            segment.write(b"damage")
+        ottla(leader, "log", "scrub", "--node", str(leader.id), status=1)
+        follower.start()
+        wait_for(lambda: leader.says("are lost"), "the repair")
+        wait_for(lambda: ask_coordinator("InitProducerId", 4, transactionalId="other", transactionTimeoutMs=600000), "a later commit")
+        wait_for(lambda: ask_coordinator("AddPartitionsToTxn", 3, **add), "the partition to be added")
+
+        for node in leader, follower:
+            stop(node)
+        for node in leader, follower:
+            node.start()
+        described = wait_for(lambda: ask_coordinator("DescribeTransactions", 0, transactionalIds=["id"]), "the transaction")
+        equal(described["transactionStates"][0]["topics"], [{"topic": "t", "partitions": [0]}], "what was acknowledged")
+
+
 main()

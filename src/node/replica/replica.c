@@ -57,7 +57,7 @@ void replica_unref(struct replica *p) {
 void replica_check(const struct replica *p) {
     ASSERT(!p->leads || p->leader == p->all->node_id);
     ASSERT(!p->leads || (p->isr_n >= 1 && p->isr_n <= p->replicas_n));
-    ASSERT(p->leads || (!p->leading && !p->commits.first));
+    ASSERT(p->leads || (!p->leading && !p->commits.first && !p->must_resign));
     ASSERT(!p->deleted || !p->leads);
     ASSERT(p->flushing || !p->flushes.first);
     ASSERT(!p->begun || p->opened);
@@ -113,6 +113,7 @@ int replica_open(struct replica *p, int64_t now_ms) {
     bool was_open = log_is_open(p->log);
     int err = !was_open ? log_open(p->log, now_ms) : log_is_offline(p->log) ? OE_OFFLINE : 0;
     if (!err && p->leads && (log_may_lack_records(p->log) || replica_awaits_store(p))) return OE_NOT_LEADER;
+    if (!err && p->must_resign) return OE_NOT_LEADER;
 
     /* Retention and others open logs, too, and know no high watermark but that of the file. */
     bool known = (was_open && p->opened);
@@ -139,7 +140,7 @@ int replica_open(struct replica *p, int64_t now_ms) {
 
 int replica_open_for_end(struct replica *p, int64_t now_ms) {
     ASSERT(log_is_locked(p->log));
-    if (log_needs_repair(p->log) || p->store.unchecked) return replica_open(p, now_ms);
+    if (log_needs_repair(p->log) || p->store.unchecked || p->must_resign) return replica_open(p, now_ms);
     if (p->opened && p->begun && !log_is_offline(p->log)) return 0;
     bool alone = p->leads && !p->leading && !era_of(p->leader_epoch); /* an era may begin with markers */
     if (!alone || log_is_open(p->log) || log_is_offline(p->log) || !log_knows_end(p->log))
@@ -270,7 +271,10 @@ int replica_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t 
     return err == OE_UNVERIFIED || err == OE_CORRUPT ? 0 : err;
 }
 
-void replica_fail_commits(struct replica *p) { waits_fail(&p->commits, OE_NOT_LEADER); }
+void replica_lose_uncommitted(struct replica *p) {
+    waits_fail(&p->commits, OE_NOT_LEADER);
+    p->must_resign |= p->topic->internal && p->leads && p->has_led;
+}
 
 bool replica_has_unchecked_keys(const struct replica *p) {
     return log_needs_check(p->log) && p->replicas_n > 1 && !log_config(p->log)->unclean_leader_election;
@@ -447,7 +451,7 @@ bool replica_holds_acks_1(const struct replica *p) {
 void replica_move_mark(struct replica *p) {
     struct log *log = p->log;
     int64_t to = log_end_offset(log);
-    if (log_may_lack_records(log)) return;
+    if (log_may_lack_records(log) || p->must_resign) return;
     if (log_flush_needed(log)) {
         to = log_flushed_offset(log);
         want_flush(p);

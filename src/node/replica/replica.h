@@ -107,6 +107,7 @@ struct replica {
     bool opened;                          /* replica_open has opened it since the node started */
     bool begun;                           /* replica_open has done so since it got its current role */
     bool has_led;                         /* it has been opened as the leader since the node started */
+    bool must_resign;                     /* replica_lose_uncommitted; it serves nobody until it has */
     bool owes_refill;                     /* it needs a refill, and could not note that on the disk */
     bool flushing;                        /* it waits for the journal, or for a flush job */
     bool verifying;                       /* a job verifies old records for a reader */
@@ -195,8 +196,8 @@ int16_t replica_check_leader(const struct replica *p, int32_t epoch);
 bool replica_awaits_leader_role(const struct replica *p);
 /* Opens the log if it is not open, and begins the replica's role in it: a leader's epoch starts at the log
  * end (R-210), which is also the high watermark if there are no followers. 0; the error of log_open; or
- * OE_NOT_LEADER: it should lead, but its log is incomplete (R-249). Call this before using any offset of the
- * log. */
+ * OE_NOT_LEADER: it should lead, but its log is incomplete (R-249), or it must resign. Call this before using
+ * any offset of the log. */
 int replica_open(struct replica *p, int64_t now_ms);
 /* The same for callers that need only the log's end and high watermark: a log that is closed, and whose end
  * is known, stays closed. */
@@ -208,8 +209,9 @@ int64_t replica_known_watermark(struct replica *p);
  * disk or be repaired are not there yet: the slice is empty, and waiters are woken when that is done. */
 int replica_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
                  struct arena *aborted_to, struct log_slice *s);
-/* Records that are not committed are about to be given up: every waiter for a commit gets OE_NOT_LEADER. */
-void replica_fail_commits(struct replica *p);
+/* Records that are not committed are given up: every waiter for a commit gets OE_NOT_LEADER. If a coordinator
+ * may have them in its memory, sets `must_resign` (R-251). Call it before the high watermark can move. */
+void replica_lose_uncommitted(struct replica *p);
 /* R-257. May a repair have brought deleted keys back, or lost some? Then nobody but other replicas may read
  * the log, until it has been compared with one of them. */
 bool replica_has_unchecked_keys(const struct replica *p);

@@ -60,7 +60,7 @@ int replica_go_on_after_store(struct replica *p, const struct lineage *lineage, 
     /* Also after an error: some of it may have happened. */
     p->begun = false;
     p->mirror_turn++;
-    replica_fail_commits(p);
+    waits_fail(&p->commits, OE_NOT_LEADER);
     waits_fail(&p->flushes, OE_NOT_LEADER);
     leading_cut(p);
     if (!err) replica_end_store_check(p, now_ms);

@@ -160,7 +160,6 @@ enum news_kind {
     NEWS_RESIGNED,
     NEWS_COMMITTED,
     NEWS_COMMIT_UNKNOWN,
-    NEWS_COMMIT_FAILED,
     NEWS_TOPICS,
     NEWS_METADATA,
     NEWS_TIMERS
@@ -264,9 +263,6 @@ static void on_news(struct mail *mail) {
     case NEWS_COMMIT_UNKNOWN:
         if (p && p->state == COORD_ACTIVE) coord_ask_committed_later(p);
         break;
-    case NEWS_COMMIT_FAILED:
-        if (p && p->state == COORD_ACTIVE) coord_on_commit_failed(p, m->offset);
-        break;
     case NEWS_TOPICS: forget_topics(c, m); break;
     case NEWS_METADATA: take_image(c, m); break;
     case NEWS_TIMERS:
@@ -293,9 +289,6 @@ void coord_elected(struct coord *c, int32_t partition, int32_t leader_epoch) {
 void coord_resigned(struct coord *c, int32_t partition) { post(c, NEWS_RESIGNED, partition, -1, 0); }
 void coord_committed(struct coord *c, int32_t partition, int64_t offset) {
     post(c, NEWS_COMMITTED, partition, -1, offset);
-}
-void coord_commit_failed(struct coord *c, int32_t partition, int64_t offset) {
-    post(c, NEWS_COMMIT_FAILED, partition, -1, offset);
 }
 void coord_commit_unknown(struct coord *c, int32_t partition) {
     post(c, NEWS_COMMIT_UNKNOWN, partition, -1, 0);

@@ -69,8 +69,8 @@ struct coord_log_ops {
      */
     const void *(*lane)(void *arg, int32_t partition);
     /* Worker. Does this node lead in that epoch, and is everything before `offset` committed? If not,
-     * coord_committed(), coord_commit_unknown() or coord_commit_failed() will follow. NULL: whatever can be
-     * read is committed. */
+     * coord_committed(), coord_commit_unknown() or coord_resigned() will follow. NULL: whatever can be read
+     * is committed. */
     bool (*committed)(void *arg, int32_t partition, int32_t leader_epoch, int64_t offset);
     /* Worker: up to where the log is known to be committed. Only with `committed`. */
     int64_t (*high_watermark)(void *arg, int32_t partition);
@@ -156,9 +156,6 @@ void coord_appended(struct coord_batch *batch);
 void coord_committed(struct coord *c, int32_t partition, int64_t offset);
 /* [any] The log cannot say yet whether the records are committed. The coordinator asks after a pause. */
 void coord_commit_unknown(struct coord *c, int32_t partition);
-/* [any] Records before `offset` may be lost, even if this node still leads, as it does after a repair.
- * The requests that wait for them get an error, so that no later commit acknowledges them. */
-void coord_commit_failed(struct coord *c, int32_t partition, int64_t offset);
 /* [any] Topics were deleted. Copies its arguments. */
 void coord_topics_deleted(struct coord *c, const struct kstr *names, const struct uuid *ids, int32_t n);
 /* [any] This image is now the cluster's metadata; takes a reference. changed: names of topics that were

@@ -133,7 +133,6 @@ void coord_finish_step(struct coord_partition *p, struct coord_op *op, struct sh
 /* Appends a marker and applies it. */
 void coord_write_marker(struct coord_partition *p, struct coord_op *op);
 void coord_on_committed(struct coord_partition *p, int64_t offset);
-void coord_on_commit_failed(struct coord_partition *p, int64_t offset);
 /* The partition was loaded up to p->written: is that committed? It counts as a write until it knows. */
 void coord_ask_committed(struct coord_partition *p);
 /* Sets p->ask_at, because no news of a commit will come by itself. */

@@ -322,20 +322,12 @@ void coord_on_committed(struct coord_partition *p, int64_t offset) {
 }
 
 /* A shard with waits_for_commit continues to wait, but no request does. */
-static void give_up(struct coord_partition *p, struct coord_wait *w, int16_t error) {
+static void give_up(struct coord_partition *p, struct coord_wait *w) {
     struct coord_op *op = w->op;
     ASSERT(p->due_first == w); /* all wait for the same time */
     p->due_first = w->next;
     w->op = NULL;
-    if (op) coord_answer_error(op, p->coord->kind->error_for_client(op->api, error));
-}
-
-void coord_on_commit_failed(struct coord_partition *p, int64_t offset) {
-    if (!p->coord->kind->waits_for_commit)
-        while (p->waiting && p->waiting->offset <= offset) end_wait(p, KERR_NOT_COORDINATOR);
-    else
-        while (p->due_first && p->due_first->offset <= offset) give_up(p, p->due_first, KERR_NOT_COORDINATOR);
-    coord_partition_set_due(p);
+    if (op) coord_answer_error(op, p->coord->kind->error_for_client(op->api, KERR_REQUEST_TIMED_OUT));
 }
 
 void coord_expire_waits(struct coord_partition *p, int64_t now_ms) {
@@ -343,8 +335,7 @@ void coord_expire_waits(struct coord_partition *p, int64_t now_ms) {
     if (!p->coord->kind->waits_for_commit)
         while (p->waiting && p->waiting->deadline_ms <= now_ms) end_wait(p, KERR_REQUEST_TIMED_OUT);
     else
-        while (p->due_first && p->due_first->deadline_ms <= now_ms)
-            give_up(p, p->due_first, KERR_REQUEST_TIMED_OUT);
+        while (p->due_first && p->due_first->deadline_ms <= now_ms) give_up(p, p->due_first);
 }
 
 void coord_fail_waits(struct coord_partition *p, int16_t error) {

@@ -111,15 +111,13 @@ struct commit_note {
     int32_t partition;
 };
 
-/* Any thread. The high watermark counts, however many have what is below it. A failed flush has
- * lost nothing yet. */
+/* Any thread. The high watermark counts, however many have what is below it. After OE_NOT_LEADER, nothing is
+ * committed until the coordinator has resigned. A failed flush has lost nothing yet. */
 static void on_committed(void *arg, int64_t next, int err) {
     struct commit_note *f = arg;
     if (!err || err == OE_TOO_FEW)
         coord_committed(f->owner->coord, f->partition, next);
-    else if (err == OE_NOT_LEADER)
-        coord_commit_failed(f->owner->coord, f->partition, next);
-    else
+    else if (err != OE_NOT_LEADER)
         coord_commit_unknown(f->owner->coord, f->partition);
     free(f);
 }

@@ -77,6 +77,8 @@ static bool must_leave_for_rebuild(const struct replica *p) {
 /* With the log's lock. Once another replica leads, this one comes back as a follower: it still holds new
  * records as well as any other. */
 static bool must_step_aside(const struct replica *p, const struct partition *now, int32_t self, bool tried) {
+    if (p->must_resign) return true;
+
     /* Only a leader or an operator can end this, so even a single replica leaves its partition offline. */
     if (log_lacks_files(p->log))
         return now->leader == self || now->leader == NO_LEADER || must_leave_for_rebuild(p);
@@ -107,7 +109,8 @@ static void inspect_log(struct replica *p, void *arg) { /* with the log's lock *
     i->must_rebuild = log_must_rebuild(p->log);
 }
 
-static void decide_leadership(struct node *n, struct replica *p, bool steps_aside) {
+static void decide_leadership(struct repairer *r, struct replica *p, bool steps_aside) {
+    struct node *n = r->node;
     const struct topic *topic = image_topic_by_id(n->image, &p->topic->id);
     const struct partition *now = topic ? topic_partition(topic, p->index) : NULL;
     if (!now || steps_aside == p->steps_aside) return;
@@ -117,6 +120,9 @@ static void decide_leadership(struct node *n, struct replica *p, bool steps_asid
         LOG_WARN("replica", "%s: broker %d %s, because its log is damaged", log_name(p->log), n->id,
                  follows ? "leaves the ISR" : "gives up the leadership");
         p->stepped_aside_ms = clock_mono_ms();
+
+        /* The timer brings it back, and may have ended with the repair. */
+        loop_timer_set(n->control->loop, &r->timer, p->stepped_aside_ms + AGAIN_MS);
     }
     p->steps_aside = steps_aside;
     assignments_look(n->partitions->assignments, topic, p->index);
@@ -132,7 +138,7 @@ static void on_inspected(struct replica *p, void *arg) {
     p->is_inspected = false;
     if (found.repairer->stopping || p->removed) return;
 
-    decide_leadership(n, p, found.steps_aside);
+    decide_leadership(found.repairer, p, found.steps_aside);
 
     /* A follower may find its loss while it has nothing to fetch. */
     if (found.must_rebuild && !p->rebuild_notified) replicas_follow_again(n->partitions->replicas, p);

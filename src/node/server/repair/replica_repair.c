@@ -26,6 +26,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/config/repair.h"
+#include "kafka/features/version.h"
 #include "node/cluster/image/image.h"
 #include "node/cluster/image/links.h"
 #include "node/replica/compare.h"
@@ -287,6 +288,20 @@ static int apply_repair(const struct attempt *a) {
     return err ? err : repair_apply(a->repair, clock_wall_ms(), a->source);
 }
 
+/* The log is incomplete now, so its high watermark has not moved. */
+static void lose_uncommitted(const struct attempt *a) {
+    struct replica *p = a->replica;
+    log_lock(p->log);
+    replica_lose_uncommitted(p);
+
+    bool can_step_aside = a->round->image->metadata_version >= MV_3_7_IV2;
+    if (p->must_resign && !can_step_aside)
+        LOG_ERROR("replica",
+                  "%s: its coordinator has lost records, and serves nobody until broker %d is restarted",
+                  log_name(p->log), a->round->node_id);
+    log_unlock(p->log);
+}
+
 /* True: the log's n-th range has become smaller, or is gone. */
 static bool repair_range(struct attempt *a, int n, bool *exists) {
     struct log *log = a->replica->log;
@@ -312,12 +327,7 @@ static bool repair_range(struct attempt *a, int n, bool *exists) {
     bool paused = is_paused(a);
     int err = paused ? OE_AGAIN : apply_repair(a);
 
-    /* The high watermark stands still while the log is incomplete. */
-    if (!paused && repair_loses_uncommitted(a->repair)) {
-        log_lock(log);
-        replica_fail_commits(a->replica);
-        log_unlock(log);
-    }
+    if (!paused && repair_loses_uncommitted(a->repair)) lose_uncommitted(a);
     repair_end(a->repair);
     return !err;
 }

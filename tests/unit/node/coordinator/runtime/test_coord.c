@@ -659,22 +659,6 @@ static void unknown_end_is_asked_for(void **state) {
     end(w);
 }
 
-/* A repair has given the first record up, and the node still leads. */
-static void later_commit_acknowledges_no_lost_record(void **state) {
-    struct world *w = begin();
-    int part = part_of("g");
-    elect_all(w);
-    w->slow = true;
-    struct ask *lost = commit(w, "g", 5), *later = commit(w, "g", 6);
-    await(submit(w, GROUP_API_DESCRIBE, 5, &KSTR("g")));
-
-    coord_commit_failed(w->coord, part, 1);
-    coord_committed(w->coord, part, 2);
-    assert_int_equal(commit_error(await(lost)), KERR_NOT_COORDINATOR);
-    assert_int_equal(commit_error(await(later)), KERR_NONE);
-    end(w);
-}
-
 static void commit_times_out(void **state) {
     struct world *w = begin();
     w->config.write_timeout_ms = 20;
@@ -1091,7 +1075,6 @@ int main(void) {
         cmocka_unit_test(read_while_a_write_hangs),
         cmocka_unit_test(list_while_a_write_hangs),
         cmocka_unit_test(late_commit),
-        cmocka_unit_test(later_commit_acknowledges_no_lost_record),
         cmocka_unit_test(unknown_commit_is_asked_for),
         cmocka_unit_test(unknown_end_is_asked_for),
         cmocka_unit_test(commit_times_out),
