@@ -37,6 +37,8 @@ class Disk:
     """A file system of that kind on a loop device, or with `tmpfs` one in memory. Each write to a frozen one hangs in the kernel."""
 
     def __init__(self, megabytes: int = 64, tmpfs: bool = False, inodes: int = 0, kind: str = "ext4", options: str = "defaults") -> None:
+        if kind == "xfs":
+            options += ",nouuid"  # a mount namespace that is made meanwhile keeps the disk from before a power cut mounted
         self.megabytes, self.tmpfs, self.inodes, self.kind, self.options = megabytes, tmpfs, inodes, kind, options
         self.folder = tempfile.mkdtemp(prefix="ottla-disk-")
         self.image, self.at = os.path.join(self.folder, "image"), os.path.join(self.folder, "disk")
