@@ -273,7 +273,7 @@ int replica_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t 
 
 void replica_lose_uncommitted(struct replica *p) {
     waits_fail(&p->commits, OE_NOT_LEADER);
-    p->must_resign |= p->topic->internal && p->leads && p->has_led;
+    if (p->topic->internal && p->leads && p->has_led) p->must_resign = true;
 }
 
 bool replica_has_unchecked_keys(const struct replica *p) {

@@ -107,7 +107,7 @@ struct replica {
     bool opened;                          /* replica_open has opened it since the node started */
     bool begun;                           /* replica_open has done so since it got its current role */
     bool has_led;                         /* it has been opened as the leader since the node started */
-    bool must_resign;                     /* replica_lose_uncommitted; it serves nobody until it has */
+    _Atomic bool must_resign;             /* set by replica_lose_uncommitted; cleared when it resigns */
     bool owes_refill;                     /* it needs a refill, and could not note that on the disk */
     bool flushing;                        /* it waits for the journal, or for a flush job */
     bool verifying;                       /* a job verifies old records for a reader */

@@ -114,7 +114,8 @@ static void delay_redirects(struct replicas *rs) {
 
 void replica_resign(struct replica *p, int err) {
     if (!p->leads) return;
-    p->leads = p->begun = p->must_resign = false;
+    p->leads = p->begun = false;
+    p->must_resign = false;
     p->isr_n = 0;
     p->mirror_turn++;
     delay_redirects(p->all);

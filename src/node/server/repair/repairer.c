@@ -109,8 +109,7 @@ static void inspect_log(struct replica *p, void *arg) { /* with the log's lock *
     i->must_rebuild = log_must_rebuild(p->log);
 }
 
-static void decide_leadership(struct repairer *r, struct replica *p, bool steps_aside) {
-    struct node *n = r->node;
+static void decide_leadership(struct node *n, struct replica *p, bool steps_aside) {
     const struct topic *topic = image_topic_by_id(n->image, &p->topic->id);
     const struct partition *now = topic ? topic_partition(topic, p->index) : NULL;
     if (!now || steps_aside == p->steps_aside) return;
@@ -120,9 +119,6 @@ static void decide_leadership(struct repairer *r, struct replica *p, bool steps_
         LOG_WARN("replica", "%s: broker %d %s, because its log is damaged", log_name(p->log), n->id,
                  follows ? "leaves the ISR" : "gives up the leadership");
         p->stepped_aside_ms = clock_mono_ms();
-
-        /* The timer brings it back, and may have ended with the repair. */
-        loop_timer_set(n->control->loop, &r->timer, p->stepped_aside_ms + AGAIN_MS);
     }
     p->steps_aside = steps_aside;
     assignments_look(n->partitions->assignments, topic, p->index);
@@ -138,7 +134,7 @@ static void on_inspected(struct replica *p, void *arg) {
     p->is_inspected = false;
     if (found.repairer->stopping || p->removed) return;
 
-    decide_leadership(found.repairer, p, found.steps_aside);
+    decide_leadership(n, p, found.steps_aside);
 
     /* A follower may find its loss while it has nothing to fetch. */
     if (found.must_rebuild && !p->rebuild_notified) replicas_follow_again(n->partitions->replicas, p);
@@ -238,14 +234,16 @@ static void begin_round(struct repaired_dir *d, struct replica **all, size_t n) 
 
 static void on_round_done(struct mail *m) {
     struct repaired_dir *d = container_of(m, struct repaired_dir, job.mail);
+    bool checks_again = d->again;
     d->working = false;
     for (size_t i = 0; i < d->replicas_n; i++) {
         /* Damage that was found meanwhile has not had its chance yet. */
         if (!d->all->stopping) inspect(d->all, d->replicas[i], !d->again);
+        checks_again |= d->replicas[i]->must_resign; /* its log is repaired, so the timer may have stopped */
         replica_unref(d->replicas[i]);
     }
     free(d->replicas);
-    if (d->again && !d->all->stopping) repairer_wake(d->all);
+    if (checks_again && !d->all->stopping) repairer_wake(d->all);
 }
 
 static void make_dirs(struct repairer *r) {
@@ -301,7 +299,8 @@ static void check_replicas(struct repairer *r, bool news) {
     int damaged_logs = 0;
     for (size_t i = 0; i < count; i++) {
         struct replica *p = all[i];
-        bool troubled = p->steps_aside || p->is_inspected || (needs_round(p->log) && !log_is_offline(p->log));
+        bool troubled = p->must_resign || p->steps_aside || p->is_inspected ||
+                        (needs_round(p->log) && !log_is_offline(p->log));
         if (troubled) inspect(r, p, takes_long(r, p));
         remains |= troubled;
         damaged_logs += troubled && log_needs_repair(p->log) && !log_lacks_files(p->log);

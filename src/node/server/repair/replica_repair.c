@@ -288,11 +288,11 @@ static int apply_repair(const struct attempt *a) {
     return err ? err : repair_apply(a->repair, clock_wall_ms(), a->source);
 }
 
-/* The log is incomplete now, so its high watermark has not moved. */
+/* The log becomes incomplete before any record is replaced, and its high watermark stands still then. */
 static void lose_uncommitted(const struct attempt *a) {
     struct replica *p = a->replica;
     log_lock(p->log);
-    replica_lose_uncommitted(p);
+    if (log_is_incomplete(p->log)) replica_lose_uncommitted(p);
 
     bool can_step_aside = a->round->image->metadata_version >= MV_3_7_IV2;
     if (p->must_resign && !can_step_aside)
