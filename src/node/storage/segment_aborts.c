@@ -53,7 +53,7 @@ static void set_sum(struct log *l, struct segment *s, struct index_sum sum) {
 
 /* ---- reading ---- */
 
-/* The markers must ascend from the segment's base. None is at offset 0, because it follows a record. */
+/* The markers must ascend from the segment's base. A record precedes each, so none is at offset 0. */
 static bool is_in_order(const struct segment *s, const uint8_t *bytes, size_t len) {
     int64_t previous = s->base ? s->base - 1 : 0;
     for (size_t at = 0; at < len; at += ABORT_ENTRY) {

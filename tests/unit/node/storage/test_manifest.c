@@ -590,6 +590,11 @@ static void a_log_that_is_being_emptied_keeps_its_start(void **state) {
             logdir_abandon(c->d);
             if (faulted) sim_disk_restart(c->disk);
 
+            /* After a kill, recovery trusts a gap in a compacted log. */
+            for (int64_t base = 5; !cut && base < 22; base += 5)
+                if (copy_has_file(c, copy_path(base, ".log")))
+                    assert_true(copy_has_file(c, copy_path(base - 5, ".log")));
+
             copy_start(c);
             assert_int_equal(log_start_offset(c->l), 0);
             copy_destroy(c);
