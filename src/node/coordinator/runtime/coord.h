@@ -110,7 +110,7 @@ struct coord_op {
     bool may_be_forwarded;             /* to the broker that leads its partition, see coord_log_ops */
     bool is_skipped;                   /* coord_submit leaves it out, so it is never done */
     uint64_t guard;                    /* for what it writes within a transaction, see coord_batch */
-    int16_t error;                     /* set when a COORD_MARKER is done */
+    int16_t error;                     /* set when done: why it was refused, or not written */
     int32_t partitions_asked;          /* set when an op for all partitions is done: how many it covers */
     struct arena *arena;               /* for the response; only the coordinator may touch it meanwhile */
     const void *response;              /* set when done; in the arena. NULL: no memory */

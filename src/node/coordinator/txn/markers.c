@@ -3,6 +3,7 @@
  * needs no marker. TransactionMarkerChannelManager. */
 #include "base/assert.h"
 #include "base/log.h"
+#include "kafka/wire/kerr.h"
 #include "node/coordinator/txn/internal.h"
 
 static void send(struct txn_shard *s, struct txn_entry *e) {
@@ -51,6 +52,9 @@ void txn_step_marked(struct txn_shard *s, const struct txn_event *event, struct 
         return;
     }
 
+    /* The job asks until the completion is in the log. Only a flush after that proves anything. */
+    if (e && e->awaits_disk && e->queued) r->error = KERR_CONCURRENT_TRANSACTIONS;
+
     bool ours = e && waits_for_markers(e) && e->now.producer_id == in->producer_id &&
                 e->now.epoch == in->epoch && e->markers_epoch == in->coordinator_epoch;
     /* They were sent in an epoch before: those of this one are still on their way, and a transaction of
@@ -62,6 +66,7 @@ void txn_step_marked(struct txn_shard *s, const struct txn_event *event, struct 
     }
     e->awaits_disk = in->stage == TXN_MARKED_DURABLY;
     if (!txn_write(s, e, TXN_AFTER_COMPLETE, r)) {
+        if (e->awaits_disk) r->error = KERR_CONCURRENT_TRANSACTIONS;
         txn_prepare_complete(e, now.wall);
         e->retry_at = now.mono;
         txn_queue_add(&s->done, e);

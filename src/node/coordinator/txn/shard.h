@@ -96,7 +96,7 @@ struct txn_marked {
     int32_t coordinator_epoch;
     bool fenced;
     /* The markers of a durable transaction are reported twice: when they are on their disks, and again when
-     * the completion is. */
+     * the completion is. After an error, the completion may not be in the log: repeat the first report. */
     enum txn_stage { TXN_MARKED, TXN_MARKED_DURABLY, TXN_COMPLETED_DURABLY } stage;
 };
 

@@ -461,16 +461,18 @@ static void retry_later(struct marker_job *j, bool ours) {
     j->retry_ms = j->retry_ms * 2 < LAST_RETRY_MS ? j->retry_ms * 2 : LAST_RETRY_MS;
 }
 
-static void report_completion(struct mail *m) {
-    struct marker_job *j = container_of(m, struct marker_job, mail);
-    if (j->marked.stage == TXN_COMPLETED_DURABLY) {
-        send_report(j);
-        return;
-    }
-
+static void report_again_later(struct marker_job *j) {
     struct image *image = node_image(j->all->node);
     retry_later(j, is_ours(j, image));
     image_unref(image);
+}
+
+static void report_completion(struct mail *m) {
+    struct marker_job *j = container_of(m, struct marker_job, mail);
+    if (j->marked.stage == TXN_COMPLETED_DURABLY)
+        send_report(j);
+    else
+        report_again_later(j);
 }
 
 /* Any thread. A flush can fail while this node stays the coordinator, such as for want of descriptors. */
@@ -483,13 +485,14 @@ static void on_completion_flushed(void *job, int64_t next, int err) {
 
 static void on_notified(struct coord_op *op) {
     struct marker_job *j = op->owner;
-    if (j->marked.stage == TXN_MARKED_DURABLY) {
+    if (j->marked.stage != TXN_MARKED_DURABLY) {
+        j->all->running--;
+        free_job(j);
+    } else if (op->error) {
+        report_again_later(j);
+    } else {
         await_state_on_disk(j, on_completion_flushed);
-        return;
     }
-
-    j->all->running--;
-    free_job(j);
 }
 
 static void report_to_txn_coordinator(struct marker_job *j, bool fenced) {
@@ -564,7 +567,7 @@ static void on_retry(struct timer *t) {
 
     j->all->running++;
     if (j->marked.stage == TXN_MARKED_DURABLY)
-        await_state_on_disk(j, on_completion_flushed);
+        send_report(j);
     else
         run(j);
 }

@@ -114,11 +114,32 @@ static void former_job_proves_no_completion(void **state) {
     world_end(w);
 }
 
+static void job_waits_until_the_completion_is_appended(void **state) {
+    struct world *w = world_begin();
+    struct client c = {.id = "a", .version = 2};
+    world_init(w, &c);
+    world_produce(w, &c, 0, 1);
+    world_end_txn(w, &c, true);
+    world_restart(w, -1); /* which makes it durable */
+    struct job job = w->jobs[w->jobs_n - 1];
+
+    w->append_error = KERR_NOT_ENOUGH_REPLICAS;
+    assert_int_not_equal(world_report(w, &job, TXN_MARKED_DURABLY, false), KERR_NONE);
+    w->append_error = KERR_NONE;
+    assert_int_not_equal(world_report(w, &job, TXN_MARKED_DURABLY, false), KERR_NONE);
+
+    world_pass(w, 1000);
+    assert_string_equal(world_state(w, "a"), "CompleteCommit");
+    assert_int_equal(world_report(w, &job, TXN_MARKED_DURABLY, false), KERR_NONE);
+    world_end(w);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_prefix),
         cmocka_unit_test(every_prefix_of_a_fence),
         cmocka_unit_test(newer_epoch),
+        cmocka_unit_test(job_waits_until_the_completion_is_appended),
         cmocka_unit_test(former_job_proves_no_completion),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

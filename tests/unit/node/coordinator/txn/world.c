@@ -146,7 +146,7 @@ static void *step(struct world *w, enum txn_api api, const void *request, int16_
     struct txn_event e = {.api = api, .request = request, .arena = &w->arena};
     txn_shard_step(w->shard, &e, later(w), &r);
     void *response = r.response;
-    *error = run(w, &r);
+    *error = run(w, &r) ?: r.error;
     ticks(w);
     return response;
 }
@@ -264,7 +264,7 @@ bool world_mark(struct world *w, int job, int partition) {
     return true;
 }
 
-void world_report(struct world *w, const struct job *j, enum txn_stage stage, bool fenced) {
+int16_t world_report(struct world *w, const struct job *j, enum txn_stage stage, bool fenced) {
     int16_t error;
     struct txn_marked m = {.id = kstr_of(j->id),
                            .producer_id = j->producer_id,
@@ -273,6 +273,7 @@ void world_report(struct world *w, const struct job *j, enum txn_stage stage, bo
                            .fenced = fenced,
                            .stage = stage};
     step(w, TXN_API_MARKED, &m, &error);
+    return error;
 }
 
 void world_deliver(struct world *w, int job) {

@@ -98,7 +98,7 @@ void world_deliver(struct world *w, int job);
 bool world_mark(struct world *w, int job, int partition); /* false: a newer coordinator has sent one */
 void world_settle(struct world *w);                       /* does this for all jobs */
 /* Only tells the coordinator how far a job has come. */
-void world_report(struct world *w, const struct job *j, enum txn_stage stage, bool fenced);
+int16_t world_report(struct world *w, const struct job *j, enum txn_stage stage, bool fenced);
 
 const char *world_state(struct world *w, const char *id); /* "" when there is no such id */
 enum fate world_fate(const struct world *w, int token, int partition);
