@@ -145,6 +145,7 @@ struct replica {
     /* Owned: the newest role, while a job waits for the log's lock to take it. Needs no lock. */
     _Atomic(struct next_role *) next_role; /* the newest first */
     _Atomic int roles_due;                 /* those that it has yet to take; leaving this node is one */
+    _Atomic int resignations_due;          /* those of them that name another leader, or none */
     bool has_role_job;        /* control thread: that job is not done, and later roles must not overtake it */
     bool inspects_again;      /* control thread: a repair has been tried meanwhile */
     bool is_inspected;        /* control thread: the repairer's job for it is not done */
@@ -183,6 +184,11 @@ void replica_unwait(struct replica *p, struct waiter *w);
 
 /* Does this node lead the partition? Only then may log_append be called. */
 static inline bool replica_leads(const struct replica *p) { return p->leads && !p->deleted; }
+/* It leads, but already knows that it will stop, so it serves nobody (R-210, R-251). May become true at any
+ * time, and false only with the lock. */
+static inline bool replica_is_resigning(const struct replica *p) {
+    return p->leads && (p->must_resign || p->resignations_due);
+}
 /* The error code for a request that only the leader can serve, when this node does not lead: another node
  * does, or the topic is gone. */
 int16_t replica_refusal(const struct replica *p);
@@ -196,8 +202,8 @@ int16_t replica_check_leader(const struct replica *p, int32_t epoch);
 bool replica_awaits_leader_role(const struct replica *p);
 /* Opens the log if it is not open, and begins the replica's role in it: a leader's epoch starts at the log
  * end (R-210), which is also the high watermark if there are no followers. 0; the error of log_open; or
- * OE_NOT_LEADER: it should lead, but its log is incomplete (R-249), or it must resign. Call this before using
- * any offset of the log. */
+ * OE_NOT_LEADER: it should lead, but its log is incomplete (R-249), or it is resigning. Call this before
+ * using any offset of the log. */
 int replica_open(struct replica *p, int64_t now_ms);
 /* The same for callers that need only the log's end and high watermark: a log that is closed, and whose end
  * is known, stays closed. */

@@ -245,8 +245,10 @@ static void take_next_roles(struct replica *p, void *arg) { /* on a worker */
     for (struct next_role *role = oldest, *next; role; role = next) {
         const struct mirror_config *mirror = role->has_mirror ? &role->mirror : NULL;
         bool was_new = change->is_new;
+        const struct partition *now = topic_partition(role->topic, p->index);
         p->roles_due--;
-        if (!p->deleted) *change = take_role(p, topic_partition(role->topic, p->index), mirror);
+        p->resignations_due -= now->leader != p->all->node_id;
+        if (!p->deleted) *change = take_role(p, now, mirror);
         change->is_new |= was_new;
 
         next = role->next;
@@ -291,6 +293,9 @@ static void take_role_later(struct replicas *rs, struct replica *p, const struct
     role->has_mirror = p->topic->mirror;
     if (role->has_mirror) role->mirror = *p->topic->mirror;
 
+    int32_t epoch;
+    if (now->leader != rs->node_id && replica_led_by(p, &epoch) == rs->node_id) delay_redirects(rs);
+    p->resignations_due += now->leader != rs->node_id;
     p->roles_due++;
     role->next = p->next_role;
     while (!atomic_compare_exchange_weak(&p->next_role, &role->next, role)) continue;

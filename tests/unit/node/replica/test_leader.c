@@ -690,6 +690,25 @@ static void unlock_and_await_job(struct world *w, struct replica *p) {
     while (p->has_role_job);
 }
 
+/* As after a crash, when the broker loses its partitions and gets them back while a log is recovered. */
+static void a_leader_whose_resignation_waits_serves_nobody(void **state) { /* */
+    struct world *w = *state;
+    begin(w, 3);
+    struct replica *p = replica_at(w, 1);
+    hold_log(w, p);
+    change_partition(w, 1, all, 2);
+    assert_int_equal(replica_open(p, WALL_MS), 0);
+
+    change_partition(w, -1, NULL, -1);
+    change_partition(w, 1, NULL, -1);
+    assert_int_equal(replica_open(p, WALL_MS), OE_NOT_LEADER);
+    assert_int_equal(replica_open_for_end(p, WALL_MS), OE_NOT_LEADER);
+    assert_true(replicas_news_until_ms(w->peers[0].rs) > w->now_ms);
+
+    unlock_and_await_job(w, p);
+    append_some(w, 1, 1);
+}
+
 /* The orders for fetchers that follow from a late role leave at once. */
 static void a_busy_replica_takes_its_newest_role_in_a_job(void **state) {
     struct world *w = *state;
@@ -1124,6 +1143,7 @@ int main(void) {
         TEST(who_waits_for_the_disk_hears_that_another_leads),
         TEST(an_epoch_without_records_outlives_an_idle_log),
         TEST(an_idle_log_stays_closed),
+        TEST(a_leader_whose_resignation_waits_serves_nobody),
         TEST(a_busy_replica_takes_its_newest_role_in_a_job),
         TEST(a_replica_that_is_about_to_lead_does_not_pass_for_a_follower),
         TEST(a_smaller_min_isr_does_not_overtake_a_role),
