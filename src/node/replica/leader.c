@@ -487,7 +487,7 @@ bool leading_look_for_laggards(struct replica *p, int64_t now_ms) {
     struct leading *l = p->leading;
     int64_t end = log_end_offset(p->log);
     if (!l) return false;
-    if (log_may_lack_records(p->log) || p->store.unchecked || replica_is_resigning(p))
+    if (log_may_lack_records(p->log) || p->store.unchecked || p->must_resign)
         return true; /* it answers no fetch, which is not the followers' fault */
 
     /* Time, or a fence, may have ended the wait for a follower that is not in sync, and no other event may

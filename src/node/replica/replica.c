@@ -113,7 +113,7 @@ int replica_open(struct replica *p, int64_t now_ms) {
     bool was_open = log_is_open(p->log);
     int err = !was_open ? log_open(p->log, now_ms) : log_is_offline(p->log) ? OE_OFFLINE : 0;
     if (!err && p->leads && (log_may_lack_records(p->log) || replica_awaits_store(p))) return OE_NOT_LEADER;
-    if (!err && replica_is_resigning(p)) return OE_NOT_LEADER;
+    if (!err && p->must_resign) return OE_NOT_LEADER;
 
     /* Retention and others open logs, too, and know no high watermark but that of the file. */
     bool known = (was_open && p->opened);
@@ -140,8 +140,7 @@ int replica_open(struct replica *p, int64_t now_ms) {
 
 int replica_open_for_end(struct replica *p, int64_t now_ms) {
     ASSERT(log_is_locked(p->log));
-    if (log_needs_repair(p->log) || p->store.unchecked || replica_is_resigning(p))
-        return replica_open(p, now_ms);
+    if (log_needs_repair(p->log) || p->store.unchecked || p->must_resign) return replica_open(p, now_ms);
     if (p->opened && p->begun && !log_is_offline(p->log)) return 0;
     bool alone = p->leads && !p->leading && !era_of(p->leader_epoch); /* an era may begin with markers */
     if (!alone || log_is_open(p->log) || log_is_offline(p->log) || !log_knows_end(p->log))
@@ -183,7 +182,10 @@ static bool come_back(struct replica *p) {
 void replica_open_soon(struct replica *p) { come_back(p); }
 
 bool replica_recovers(struct replica *p) {
-    return log_must_be_read(p->log) && !log_is_offline(p->log) && come_back(p);
+    if (log_must_be_read(p->log) && !log_is_offline(p->log)) return come_back(p);
+
+    int32_t epoch;
+    return p->resignations_due && replica_led_by(p, &epoch) == p->all->node_id;
 }
 
 /* ---- those who read ---- */

@@ -162,7 +162,8 @@ struct replica *replica_ref(struct replica *p);
 void replica_unref(struct replica *p);
 
 /* Any thread, without the log's lock: must the log be recovered first, which takes too long for a network
- * loop? Then a worker does it. The caller tries again later, and must not take the log's lock until then. */
+ * loop? Then a worker does it. The caller tries again later, and must not take the log's lock until then.
+ * It is also true for a leader whose resignation still waits for that lock, as after a recovery (R-210). */
 bool replica_recovers(struct replica *p);
 /* Any thread, without the log's lock: a worker opens the log. */
 void replica_open_soon(struct replica *p);
@@ -184,11 +185,6 @@ void replica_unwait(struct replica *p, struct waiter *w);
 
 /* Does this node lead the partition? Only then may log_append be called. */
 static inline bool replica_leads(const struct replica *p) { return p->leads && !p->deleted; }
-/* It leads, but already knows that it will stop, so it serves nobody (R-210, R-251). May become true at any
- * time, and false only with the lock. */
-static inline bool replica_is_resigning(const struct replica *p) {
-    return p->leads && (p->must_resign || p->resignations_due);
-}
 /* The error code for a request that only the leader can serve, when this node does not lead: another node
  * does, or the topic is gone. */
 int16_t replica_refusal(const struct replica *p);
@@ -202,8 +198,8 @@ int16_t replica_check_leader(const struct replica *p, int32_t epoch);
 bool replica_awaits_leader_role(const struct replica *p);
 /* Opens the log if it is not open, and begins the replica's role in it: a leader's epoch starts at the log
  * end (R-210), which is also the high watermark if there are no followers. 0; the error of log_open; or
- * OE_NOT_LEADER: it should lead, but its log is incomplete (R-249), or it is resigning. Call this before
- * using any offset of the log. */
+ * OE_NOT_LEADER: it should lead, but its log is incomplete (R-249), or it must resign. Call this before using
+ * any offset of the log. */
 int replica_open(struct replica *p, int64_t now_ms);
 /* The same for callers that need only the log's end and high watermark: a log that is closed, and whose end
  * is known, stays closed. */

@@ -404,7 +404,7 @@ static void count_appended(struct measures *m, const struct log_append_result *r
 /* May the replica take a batch now? If not, the answer says why. With the log's lock. */
 static bool check_leader(struct produce *p, struct replica *replica, const struct produce_slot *s) {
     partition_answer *a = s->answer;
-    if (!replica_leads(replica) || replica_is_resigning(replica)) {
+    if (!replica_leads(replica)) {
         reject_partition(p, a, replica_refusal(replica));
         return false;
     }

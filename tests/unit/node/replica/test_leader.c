@@ -697,15 +697,15 @@ static void a_leader_whose_resignation_waits_serves_nobody(void **state) { /* R-
     struct replica *p = replica_at(w, 1);
     hold_log(w, p);
     change_partition(w, 1, all, 2);
-    assert_int_equal(replica_open(p, WALL_MS), 0);
+    assert_false(replica_recovers(p));
 
     change_partition(w, -1, NULL, -1);
     change_partition(w, 1, NULL, -1);
-    assert_int_equal(replica_open(p, WALL_MS), OE_NOT_LEADER);
-    assert_int_equal(replica_open_for_end(p, WALL_MS), OE_NOT_LEADER);
+    assert_true(replica_recovers(p));
     assert_true(replicas_news_until_ms(w->peers[0].rs) > w->now_ms);
 
     unlock_and_await_job(w, p);
+    assert_false(replica_recovers(p));
     append_some(w, 1, 1);
 }
 
