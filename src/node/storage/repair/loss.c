@@ -129,7 +129,18 @@ int log_set_unconfirmed(struct log *l, bool unconfirmed) {
     ASSERT(log_is_locked(l));
     if (l->lacks_files || !l->on_disk) return 0;
     log_exclude_readers(l);
-    return unconfirmed ? marker_write_bytes(l, MARKER_LACKS, "", 0) : marker_remove(l, MARKER_LACKS);
+    if (unconfirmed) return marker_write(l, MARKER_LACKS, l->end, 0);
+
+    char path[LOG_PATH];
+    int err = marker_remove(l, MARKER_LACKS);
+    if (err == OE_NOTFOUND) return 0;
+    return err ? err : fs_sync_dir(log_fs(l), log_entry_path(l, "", path));
+}
+
+int log_confirm_end(struct log *l) {
+    log_exclude_readers(l);
+    int err = logdir_sync(l->dir, logdir_next_sync(l->dir));
+    return err ? err : log_set_unconfirmed(l, false);
 }
 
 int log_note_caught_up(struct log *l) {

@@ -46,9 +46,12 @@ int log_rebuild(struct log *l, int64_t leader_end, int64_t now_ms);
 /* Ends the rebuilding of those of these logs, all in this directory, that have come far enough. After an
  * error they still lack files. [free] */
 void logdir_end_rebuilds(struct logdir *d, struct log *const *logs, int count, int64_t now_ms);
-/* Sets or clears a mark that makes the log count as lacking files when it is next opened. For a copy that
- * this process has yet to confirm (node/replica/purges.h). [locked] */
+/* Sets or clears a mark that makes the log count as lacking files after a restart, and as having reached its
+ * present end. For a copy that this process has yet to confirm (node/replica/purges.h), and around a change
+ * that must not be left half done. [locked] */
 int log_set_unconfirmed(struct log *l, bool unconfirmed);
+/* Clears that mark, once all that the log has now is on the disk. [locked] */
+int log_confirm_end(struct log *l);
 /* Records that the log has all records again, and they are flushed. [locked] */
 int log_note_caught_up(struct log *l);
 /* Accepts what is left as the complete log. New records continue at log_reached_offset, so that no offset is

@@ -297,6 +297,36 @@ static void a_cut_of_cleaned_records_starts_over(void **state) {
     assert_true(has_offset(w, 1, 0));
 }
 
+/* Once the cut has begun, nothing in the log shows that it was cleaned. */
+static void a_kill_does_not_end_that_start_over(void **state) {
+    for (int n = 1, faulted = true; faulted; n++) {
+        teardown(state);
+        setup(state);
+        struct world *w = *state;
+        struct sim_disk *disk = w->peers[0].disk;
+        begin_first_copy(w);
+        fetch_by(w, 3, NULL);
+        put(w, "a", "2");
+        clean(w, 0);
+        change_partition(w, 3, &all[2], 1);
+        follow_leader(w, 3);
+        follow_leader(w, 1);
+
+        sim_disk_fault_at(disk, n, SIM_KILL);
+        fetch_all(w, 1);
+        faulted = sim_disk_faulted(disk);
+        sim_disk_fault_at(disk, 0, SIM_NONE);
+        stop(w, 1, true);
+        if (faulted) sim_disk_restart(disk);
+
+        start(w, 1);
+        follow_leader(w, 1);
+        fetch_all(w, 1);
+        assert_int_equal(end_at(w, 1), 2);
+        assert_true(has_offset(w, 1, 0));
+    }
+}
+
 static void count_loss(void *count, const struct lost_records *lost) { ++*(int *)count; }
 
 static int losses_at(struct world *w, int32_t id) {
@@ -437,6 +467,7 @@ int main(void) {
         TEST(a_refused_comparison_does_not_end_the_doubt),
         TEST(a_changed_retention_voids_the_time),
         TEST(a_cut_of_cleaned_records_starts_over),
+        TEST(a_kill_does_not_end_that_start_over),
         TEST(wrong_epochs_report_no_loss),
         TEST(an_epoch_that_was_cleaned_away_costs_an_equal_follower_nothing),
         TEST(records_that_were_cleaned_away_are_no_loss),
