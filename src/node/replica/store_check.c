@@ -9,6 +9,7 @@
 #include "node/replica/role.h"
 #include "node/storage/log_lock.h"
 #include "node/storage/remote_part.h"
+#include "node/storage/repair/loss.h"
 
 enum { HOLE_OFFSETS = 1 << 30 }; /* in one batch */
 
@@ -54,8 +55,15 @@ int replica_go_on_after_store(struct replica *p, const struct lineage *lineage, 
     int64_t former_end = log_end_offset(p->log);
     bool is_mirror = replica_is_mirror(p); /* its source still has those records */
 
-    int err = log_start_over(p->log, lineage, snapshot, len, now_ms);
-    if (!err && !is_mirror) err = append_holes(p, former_end, now_ms);
+    /* Otherwise a crash would forget the former end, and its offsets would be used again. */
+    bool keeps_end = !is_mirror && former_end > 0 && former_end >= lineage->local_start;
+    int err = keeps_end ? log_set_unconfirmed(p->log, true) : 0;
+    if (!err) err = log_start_over(p->log, lineage, snapshot, len, now_ms);
+    if (!err && keeps_end) err = append_holes(p, former_end, now_ms);
+
+    bool is_intact = !err || err == OE_CORRUPT; /* a damaged snapshot has changed nothing */
+    int unconfirmed = keeps_end && is_intact ? log_confirm_end(p->log) : 0;
+    if (!err) err = unconfirmed;
 
     /* Also after an error: some of it may have happened. */
     p->begun = false;

@@ -96,7 +96,11 @@ bool log_lost_local_part(const struct log *l) {
 }
 
 bool log_is_blank(const struct log *l) {
-    return l->end <= 0 && (!l->on_disk || marker_stat(l, MARKER_REMOTE));
+    if (l->end > 0) return false;
+
+    /* A range is what remains if the log was about to start over after it. */
+    struct marker_value left;
+    return !l->on_disk || marker_read(l, MARKER_REMOTE, &left) || left.second > 0;
 }
 
 int log_note_no_records(struct log *l, int64_t now_ms) {

@@ -4,6 +4,10 @@
 
 #include <unistd.h>
 
+#include "node/replica/store_check.h"
+#include "node/storage/remote_part.h"
+#include "node/storage/repair/loss.h"
+
 static const int32_t all[] = {1, 2, 3};
 
 struct wait {
@@ -675,6 +679,32 @@ static void an_epoch_without_records_outlives_an_idle_log(void **state) { /* R-2
     log_unlock(p->log);
 }
 
+static void a_leader_that_starts_over_uses_no_offset_twice(void **state) { /* */
+    for (int n = 1, faulted = true; faulted; n++) {
+        teardown(state);
+        setup(state);
+        struct world *w = *state;
+        struct sim_disk *disk = w->peers[0].disk;
+        begin(w, 1);
+        append_some(w, 1, 5);
+
+        struct replica *p = replica_at(w, 1);
+        log_lock(p->log);
+        p->store.unchecked = true;
+        sim_disk_fault_at(disk, n, SIM_KILL);
+        replica_go_on_after_store(p, &(struct lineage){.start = 2, .local_start = 2}, NULL, 0, WALL_MS);
+        log_unlock(p->log);
+        faulted = sim_disk_faulted(disk);
+        sim_disk_fault_at(disk, 0, SIM_NONE);
+        stop(w, 1, true);
+        if (faulted) sim_disk_restart(disk);
+
+        start(w, 1);
+        assert_int_equal(log_reached_offset(replica_at(w, 1)->log), 5);
+        assert_true(faulted || !log_lacks_files(replica_at(w, 1)->log));
+    }
+}
+
 /* Returns when a job that has waited for the lock is done, and the control thread has read its mail. */
 static void hold_log(struct world *w, struct replica *p) {
     log_lock(p->log);
@@ -1143,6 +1173,7 @@ int main(void) {
         TEST(who_waits_for_the_disk_hears_that_another_leads),
         TEST(an_epoch_without_records_outlives_an_idle_log),
         TEST(an_idle_log_stays_closed),
+        TEST(a_leader_that_starts_over_uses_no_offset_twice),
         TEST(a_leader_whose_resignation_waits_serves_nobody),
         TEST(a_busy_replica_takes_its_newest_role_in_a_job),
         TEST(a_replica_that_is_about_to_lead_does_not_pass_for_a_follower),

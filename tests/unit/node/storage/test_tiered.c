@@ -181,6 +181,7 @@ static void fail_at_every_point(int step(struct copy *c), int64_t local_start) {
             if ((c->l = logdir_find(c->d, "t-0"))) {
                 assert_int_equal(log_open(c->l, COPY_NOW), 0);
                 assert_int_equal(log_start_offset(c->l), 0);
+                if (!log_end_offset(c->l)) assert_true(log_is_blank(c->l)); /* so it waits for the store */
                 if (!faulted && !cut) check_starts(c, 0, local_start);
                 if (log_local_start_offset(c->l) == local_start) check_starts(c, 0, local_start);
             }
