@@ -263,7 +263,7 @@ static bool lacks_records(const struct log *l, const struct segment *s) {
     return false;
 }
 
-/* Reads a whole segment, and rebuilds its indexes. */
+/* Reads a whole segment, and rebuilds its indexes. finish_whole_segment must follow. */
 static int recover_whole_segment(struct recovery *c, struct segment *s, struct reading *r) {
     struct log *l = c->log;
     damage_remove_segment(l, s->base); /* what is still there is found again */
@@ -287,11 +287,14 @@ static int recover_whole_segment(struct recovery *c, struct segment *s, struct r
     free(r->aborts);
     r->aborts = NULL;
     r->abort_count = 0;
+    return err;
+}
 
-    if (!err && r->torn) err = cut_tail(c, s, r);
+static int finish_whole_segment(struct recovery *c, struct segment *s, const struct reading *r) {
+    int err = r->torn ? cut_tail(c, s, r) : 0;
     if (!err) err = fit_sums(c, s, r);
-    if (!err) err = log_flush_index(l, s);
-    return err ? err : segment_finish(l, s);
+    if (!err) err = log_flush_index(c->log, s);
+    return err ? err : segment_finish(c->log, s);
 }
 
 static int cut_segments(struct recovery *c, int first, const char *why) {
@@ -371,13 +374,12 @@ int recovery_read_from(struct recovery *c, int64_t offset) {
     char dir[LOG_PATH];
     log_path(l, dir);
 
-    l->end = o->segments[i].base;
+    int64_t first_base = l->end = o->segments[i].base;
     epochs_truncate_end(&o->epochs, c->epochs_end > l->end ? c->epochs_end : l->end);
     if (!o->epochs.n) c->epochs_end = 0; /* the list may begin at a log start that the crash has undone */
 
-    /* A segment's record stays as it is until it has been read, and the later ones are cut. Otherwise a
-     * recovery after another crash would take what is missing at its end for a usual gap, or its roll for
-     * finished. */
+    /* The segments' records stay as they are until all have been read, or cut. Otherwise a recovery after
+     * another crash would take what is missing at the end of one for a usual gap, or a roll for finished. */
     for (int later = i; later < o->count; later++) o->segments[later].is_changing = true;
 
     int err = logdir_begin_changes(l->dir);
@@ -385,21 +387,22 @@ int recovery_read_from(struct recovery *c, int64_t offset) {
     if (!err) err = recover_producers(l, l->end, c->now_ms, false);
 
     for (struct reading r = {.producers = true, .behind = l->end}; !err; i++) {
-        int64_t base = o->segments[i].base;
         err = recover_whole_segment(c, &o->segments[i], &r);
         if (err) break;
         l->end = o->producers.end_offset = r.end;
 
+        /* Later segments go before a torn batch does, which may be all that shows why they must. */
         if (i + 1 < o->count) {
             uint32_t facts = gather_segment_facts(c, &r, &o->segments[i + 1]);
             const struct recovery_row *row = recovery_decide(c, next_segment_rows, facts);
             if (row->action == CUT_SEGMENTS && (err = cut_segments(c, i + 1, row->cut))) break;
         }
-        checksums_end_change(l, base, base + 1);
-        if (i + 1 == o->count) break;
+        err = finish_whole_segment(c, &o->segments[i], &r);
+        if (err || i + 1 == o->count) break;
 
         l->end = o->producers.end_offset = o->segments[i + 1].base;
         err = producers_snapshot(&o->producers, log_fs(l), dir, false);
     }
+    if (!err) checksums_end_change(l, first_base, INT64_MAX);
     return err;
 }

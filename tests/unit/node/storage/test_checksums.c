@@ -691,6 +691,28 @@ static void the_tag_of_lost_batches_never_names_others(void **state) {
     }
 }
 
+/* A compacted log may have gaps. Only a torn batch, or else the checksums, show that this one is a loss. */
+static void an_interrupted_recovery_leaves_no_gap(void **state) {
+    for (int is_torn = 0; is_torn < 2; is_torn++)
+        for (int step = 1, was_killed = true; was_killed; step++) {
+            struct copy *c = copy_create(5);
+            c->config.cleanup_compact = true;
+            copy_append(c, 1, 1);
+            if (!is_torn) {
+                copy_stop(c, STOP_CLEAN);
+                copy_start(c);
+            }
+            copy_append(c, 1, 12);
+            copy_stop(c, STOP_POWER_CUT);
+            copy_overwrite(c, 5, NULL, 0, 2 * BATCH_BYTES + (is_torn ? 70 : 0));
+
+            was_killed = copy_start_until_killed(c, step);
+            copy_start(c);
+            assert_int_equal(log_end_offset(c->l), 7);
+            copy_destroy(c);
+        }
+}
+
 static void the_tag_of_deleted_batches_never_names_others(void **state) {
     struct copy *c = copy_create(SEGMENT);
     copy_append(c, 3, 2);
@@ -747,6 +769,7 @@ int main(void) {
         cmocka_unit_test(a_rebuild_without_its_checksums_starts_over),
         cmocka_unit_test(a_rebuild_leaves_no_file_of_an_older_folder),
         cmocka_unit_test(the_tag_of_lost_batches_never_names_others),
+        cmocka_unit_test(an_interrupted_recovery_leaves_no_gap),
         cmocka_unit_test(the_tag_of_deleted_batches_never_names_others),
         cmocka_unit_test(a_log_that_has_lost_everything_gets_another_first_tag),
         cmocka_unit_test(an_ordinary_new_epoch_waits_for_no_sync)};
