@@ -10,6 +10,7 @@
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/id_list.h"
+#include "base/io/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/vec.h"
@@ -117,6 +118,22 @@ static bool starts_over(const struct node *n, const struct partition *p, const s
            (!directory_is_reserved(directory) || uuid_equal(directory, &directory_lost));
 }
 
+/* For a log that no directory has: a move's copy, or a stray. `only_in`: if set, only a copy there. */
+static struct log *find_substitute(struct node *n, const struct replica_topic *t, const char *name,
+                                   bool is_replicated, const struct uuid *only_in) {
+    struct log *log = mover_promote(n->partitions->mover, name, &t->id, only_in);
+    for (int i = 0; i < n->dirs->logdirs_n && !log && !only_in; i++)
+        log = logdir_take_back(n->dirs->logdirs[i], name, &t->id);
+    if (!log) return NULL;
+
+    /* Its recovery depends on these. */
+    log_set_config(log, t->config);
+    log_set_replicated(log, is_replicated);
+    for (int i = 0; i < n->dirs->logdirs_n; i++)
+        logdir_judge_substitute(n->dirs->logdirs[i], log, &t->id, clock_wall_ms());
+    return log;
+}
+
 static struct log *open_log(void *arg, const struct replica_topic *t, int32_t index,
                             const struct partition *of) {
     struct node *n = arg;
@@ -129,9 +146,7 @@ static struct log *open_log(void *arg, const struct replica_topic *t, int32_t in
     for (int i = 0; i < n->dirs->logdirs_n; i++)
         if (n->dirs->logdirs[i]) log = one_of(log, logdir_find(n->dirs->logdirs[i], name), n, directory);
     bool may_begin = log || may_begin_anew(n, of, directory);
-    if (!log) log = mover_promote(n->partitions->mover, name, &t->id, may_begin ? NULL : directory);
-    for (int i = 0; i < n->dirs->logdirs_n && !log && may_begin; i++)
-        log = logdir_take_back(n->dirs->logdirs[i], name, &t->id);
+    if (!log) log = find_substitute(n, t, name, of->replicas_n > 1, may_begin ? NULL : directory);
     for (int i = 0; i < n->dirs->logdirs_n && !log && may_begin; i++)
         log = logdir_revive_log(n->dirs->logdirs[i], name, &t->id);
     if (log) {

@@ -124,6 +124,9 @@ struct log *logdir_take_back(struct logdir *d, const char *name, const struct uu
 /* If this directory had a log of that name and topic with records, and its folder is gone: an empty log that
  * lacks files (node/storage/repair/loss.h). Otherwise NULL. Call it only if no directory has the log. */
 struct log *logdir_revive_log(struct logdir *d, const char *name, const struct uuid *topic);
+/* A copy or a stray has just taken the name of `l`. If this directory had that log with more records, and its
+ * folder is gone, `l` lacks files from now on. May recover it. */
+void logdir_judge_substitute(struct logdir *d, struct log *l, const struct uuid *topic, int64_t now_ms);
 /* Call it once all replicas have their logs: other folders that are gone no longer count as lost. */
 void logdir_forget_missing(struct logdir *d);
 

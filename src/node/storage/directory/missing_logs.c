@@ -52,6 +52,22 @@ struct log *logdir_revive_log(struct logdir *d, const char *name, const struct u
     return l;
 }
 
+void logdir_judge_substitute(struct logdir *d, struct log *l, const struct uuid *topic, int64_t now_ms) {
+    struct manifest_entry entry;
+    mutex_lock(&d->lock);
+    bool is_missing = take_missing(d, l->name, topic, &entry);
+    mutex_unlock(&d->lock);
+    if (!is_missing) return;
+
+    log_lock(l);
+    if (log_open(l, now_ms) || l->end < entry.end) {
+        l->reached = entry.end;
+        loss_note(l, "its folder is gone, and the copy that replaces it is shorter");
+    }
+    log_unlock(l);
+    d->stale = true;
+}
+
 void logdir_forget_missing(struct logdir *d) {
     mutex_lock(&d->lock);
     if (d->missing.count) d->stale = true;

@@ -235,6 +235,7 @@ static int ready(struct log *l, struct log *f, int64_t now_ms) {
     if (err) return err;
     if (log_may_lack_records(l)) return OE_CORRUPT; /* the copy would not say so */
     if (is_busy(l) || l->end != f->end || f->recovery_point < log_flushed_offset(l)) return OE_AGAIN;
+    if (f->is_side && l->copied > 1) return OE_AGAIN; /* after a crash, the other copy might be promoted */
     if (l->truncations != f->followed || f->resumed) return OE_AGAIN;
     if (logdir_has_taken(f->dir, l->name)) return OE_AGAIN;
     if (journal_creates(l) && !logdir_is_offline(l->dir)) return OE_AGAIN;
@@ -266,13 +267,45 @@ static void trim_creation(struct log *l, int64_t now_ms) {
     if (d) logdir_trim_journal(d, now_ms); /* `ready` sees whether that has worked */
 }
 
+/* Also removes one that an earlier attempt has passed on. */
+static int copy_marker(const struct log *l, struct log *f, enum marker marker) {
+    uint8_t *bytes;
+    size_t size;
+    int err = marker_read_bytes(l, marker, &bytes, &size);
+    if (err == OE_NOTFOUND) {
+        err = marker_remove(f, marker);
+        return err == OE_NOTFOUND ? 0 : err;
+    }
+    if (err) return err;
+
+    err = marker_write_bytes(f, marker, bytes, size);
+    free(bytes);
+    return err;
+}
+
+/* A copy is no better than its original. [both locks] */
+static int pass_doubts_on(const struct log *l, struct log *f) {
+    if (!f->on_disk) return 0;
+
+    int err = copy_marker(l, f, MARKER_LACKS);
+    if (!err) err = copy_marker(l, f, MARKER_UNCHECKED);
+    if (err || (!log_needs_check(l) && !log_needs_check(f))) return err;
+
+    f->unchecked_end = l->unchecked_end;
+    f->may_lack_markers = l->may_lack_markers;
+    return checksums_save_durably(f);
+}
+
 /* [both locks] */
 static int pass_notes_on(const struct log *l, struct log *f) {
     if (logdir_is_offline(l->dir)) return 0;
 
     int64_t rewind = log_noted_rewind(l);
     if (rewind) log_note_rewind(f, rewind);
-    return !f->is_side && log_needs_refill(l) ? log_note_refill(f) : 0;
+    if (f->is_side) return 0;
+
+    int err = log_needs_refill(l) ? log_note_refill(f) : 0;
+    return err ? err : pass_doubts_on(l, f);
 }
 
 int log_move_finish(struct log *l, struct log *f, bool eager, int64_t now_ms) {

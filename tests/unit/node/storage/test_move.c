@@ -20,6 +20,7 @@
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/move.h"
 #include "node/storage/log_internal.h"
+#include "node/storage/remote_part.h"
 #include "node/storage/repair/damage_internal.h"
 #include "node/storage/rewinds.h"
 #include "ticking.h"
@@ -623,6 +624,11 @@ static void a_log_is_deleted_while_it_changes_places(void **state) {
     assert_int_equal(rmdir(folder), 0);
 }
 
+static void copy_all(struct env *e, struct log *f) {
+    for (int64_t moved = 1; moved;)
+        assert_int_equal(log_move_some(e->l, f, 500, e->codec, e->now, &moved), 0);
+}
+
 /* Its copy would not say so, and count as whole after a restart. */
 static void a_log_that_lacks_files_stays(void **state) {
     struct env e;
@@ -634,11 +640,93 @@ static void a_log_that_lacks_files_stays(void **state) {
 
     struct log *f;
     assert_int_equal(log_move_begin(e.l, e.b, &e.own, &f), 0);
-    for (int64_t moved = 1; moved;) assert_int_equal(log_move_some(e.l, f, 500, e.codec, e.now, &moved), 0);
+    copy_all(&e, f);
     assert_int_equal(log_move_finish(e.l, f, true, e.now), OE_CORRUPT);
     assert_ptr_equal(log_dir(e.l), e.a);
     log_move_cancel(e.l, f, e.now);
     end(&e);
+}
+
+static void restart_after_kill(struct env *e) {
+    bool faulted = sim_disk_faulted(e->disk);
+    sim_disk_fault_at(e->disk, 0, SIM_NONE);
+    logdir_abandon(e->a);
+    logdir_abandon(e->b);
+    if (faulted) sim_disk_restart(e->disk);
+    assert_int_equal(open_dirs(e), 0);
+}
+
+static void doubts_move_with_the_log(void **state) {
+    for (int n = 1, faulted = true; faulted; n++) {
+        struct env e;
+        struct log *f;
+        begin(&e, 1);
+        assert_int_equal(append(&e, 10), 0);
+        log_lock(e.l);
+        e.l->unchecked_end = 7;
+        e.l->may_lack_markers = true;
+        assert_int_equal(log_set_unconfirmed(e.l, true), 0);
+        assert_int_equal(log_note_unchecked(e.l, e.now), 0);
+        log_unlock(e.l);
+        assert_int_equal(log_move_begin(e.l, e.b, &e.own, &f), 0);
+        copy_all(&e, f);
+
+        sim_disk_fault_at(e.disk, n, SIM_KILL);
+        if (log_move_finish(e.l, f, true, e.now)) log_move_leave(e.l, f);
+        faulted = sim_disk_faulted(e.disk);
+        restart_after_kill(&e);
+
+        struct log *moved = logdir_find(e.b, "t-0");
+        assert_true(moved || faulted);
+        if (moved) {
+            check_log(&e, moved, 10);
+            assert_true(log_check_end(moved) == 7 && log_may_lack_markers(moved));
+            assert_true(log_lacks_files(moved));
+            assert_int_equal(log_unchecked_from(moved), 10);
+        }
+        end(&e);
+    }
+}
+
+/* After a kill in its last step, the move's partial copy could be promoted in its place. */
+static void a_side_log_waits_for_a_move(void **state) {
+    struct env e;
+    struct log *f, *side;
+    begin(&e, 1);
+    assert_int_equal(append(&e, 10), 0);
+    assert_int_equal(log_move_begin(e.l, e.b, &e.own, &f), 0);
+    assert_int_equal(log_side_begin(e.l, &e.own, &side), 0);
+    copy_all(&e, side);
+
+    assert_int_equal(log_move_finish(e.l, side, true, e.now), OE_AGAIN);
+    log_move_cancel(e.l, f, e.now);
+    assert_int_equal(log_move_finish(e.l, side, true, e.now), 0);
+    end(&e);
+}
+
+static void only_a_whole_copy_replaces_a_lost_folder(void **state) {
+    for (int batches = 19; batches <= 20; batches++) {
+        struct env e;
+        struct log *f;
+        int64_t moved;
+        begin(&e, 1);
+        assert_int_equal(append(&e, 20), 0);
+        assert_int_equal(logdir_checkpoint(e.a), 0);
+        assert_int_equal(log_move_begin(e.l, e.b, &e.own, &f), 0);
+        for (int i = 0; i < batches; i++)
+            assert_int_equal(log_move_some(e.l, f, 1, e.codec, e.now, &moved), 0);
+        log_move_leave(e.l, f);
+        assert_int_equal(fs_rename(sim_disk_fs(e.disk), "/a/t-0", "/lost"), 0);
+        restart_after_kill(&e);
+
+        logdir_each(e.b, see_future, &f);
+        assert_int_equal(log_move_promote(f), 0);
+        logdir_judge_substitute(e.a, f, &(struct uuid){{1, 2, 3}}, e.now);
+        check_log(&e, f, batches);
+        assert_int_equal(log_lacks_files(f), batches < 20);
+        assert_int_equal(log_reached_offset(f), 20);
+        end(&e);
+    }
 }
 
 static void power_is_cut_at_every_point(void **state) { faults(SIM_POWER_CUT); }
@@ -653,6 +741,9 @@ int main(void) {
                                        cmocka_unit_test(one_that_is_given_up_leaves_nothing),
                                        cmocka_unit_test(a_name_that_is_taken_holds_up_nobody),
                                        cmocka_unit_test(a_log_that_lacks_files_stays),
+                                       cmocka_unit_test(doubts_move_with_the_log),
+                                       cmocka_unit_test(a_side_log_waits_for_a_move),
+                                       cmocka_unit_test(only_a_whole_copy_replaces_a_lost_folder),
                                        cmocka_unit_test(what_was_cut_is_not_moved),
                                        cmocka_unit_test(a_whole_copy_outlives_the_disk),
                                        cmocka_unit_test(a_part_of_a_copy_is_kept),
