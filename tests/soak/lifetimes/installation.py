@@ -22,7 +22,7 @@ DAY_MS = 24 * 3600 * 1000
 ERRORS = {name: code for code, name in wire.errors().items()}
 
 # glibc keeps up to 64 MiB free at the top of each heap, depending on the largest block that was ever freed. That would hide a leak, or feign one.
-PLAIN_HEAP = "MALLOC_PERTURB_=0", "MALLOC_TRIM_THRESHOLD_=1000000", "MALLOC_MMAP_THRESHOLD_=1000000"
+PLAIN_HEAP = "MALLOC_PERTURB_=0", "MALLOC_TRIM_THRESHOLD_=0", "MALLOC_TOP_PAD_=0", "MALLOC_MMAP_THRESHOLD_=1000000"
 
 # Retention and expiry keep their defaults. Internal topics have one partition, so that a few records roll all their segments.
 SETTINGS = {

@@ -225,6 +225,11 @@ def addresses(at: Installation, numbers: range) -> None:
                     connection.receive_raw()
 
 
+def fill_tables_of_addresses(at: Installation) -> None:
+    """A node remembers up to 4,096 clients in each. They are full before the first measure, so that any further growth is a leak."""
+    addresses(at, range(50_000, 54_500))
+
+
 @kind(10, "user", "quota")
 def users(at: Installation, numbers: range) -> None:
     """Each has a quota and a token, and mistypes its password once."""
