@@ -217,14 +217,14 @@ static int fetch_again(struct follow *f, const char *why) {
     if (is_rebuild_held(log)) return OE_INVALID;
 
     /* A log that is half emptied may no longer show why it had to be. */
-    if (log_set_unconfirmed(log, true)) return OE_INVALID;
+    int err = log_set_unconfirmed(log, true);
+    if (err) return err;
 
     LOG_WARN("replica", "%s: %s: rebuilding the log from broker %d", log_name(log), why,
              f->connection->leader);
     log_put_aside(log, log_start_offset(log), now_ms, "the log is rebuilt");
     comparison_end(&f->comparison);
-    int err = empty_log(f, 0);
-    if (err) return err;
+    if ((err = empty_log(f, 0))) return err;
 
     log_set_unconfirmed(log, false); /* a failure costs a new copy at most */
     purges_begin_fetching(&f->evidence, f->replica, f->connection->losses);

@@ -49,21 +49,34 @@ static int append_holes(struct replica *p, int64_t end, int64_t now_ms) {
     return err;
 }
 
+/* The log is marked meanwhile. Otherwise a crash would forget its end, and offsets would be used again. */
+static int start_over_with_same_end(struct replica *p, const struct lineage *lineage, const uint8_t *snapshot,
+                                    size_t len, int64_t now_ms) {
+    int64_t end = log_end_offset(p->log);
+    int err = log_set_unconfirmed(p->log, true);
+    if (err) return err;
+
+    err = log_start_over(p->log, lineage, snapshot, len, now_ms);
+    if (err == OE_CORRUPT) { /* the snapshot is damaged, and nothing has changed */
+        log_set_unconfirmed(p->log, false);
+        return err;
+    }
+
+    if (!err) err = append_holes(p, end, now_ms);
+    if (!err) err = log_confirm_end(p->log);
+    if (err) log_note_lost_end(p->log, end, "it could not continue after the remote records");
+    return err;
+}
+
 int replica_go_on_after_store(struct replica *p, const struct lineage *lineage, const uint8_t *snapshot,
                               size_t len, int64_t now_ms) {
     ASSERT(replica_leads(p) && p->store.unchecked);
     int64_t former_end = log_end_offset(p->log);
     bool is_mirror = replica_is_mirror(p); /* its source still has those records */
 
-    /* Otherwise a crash would forget the former end, and its offsets would be used again. */
     bool keeps_end = !is_mirror && former_end > 0 && former_end >= lineage->local_start;
-    int err = keeps_end ? log_set_unconfirmed(p->log, true) : 0;
-    if (!err) err = log_start_over(p->log, lineage, snapshot, len, now_ms);
-    if (!err && keeps_end) err = append_holes(p, former_end, now_ms);
-
-    bool is_intact = !err || err == OE_CORRUPT; /* a damaged snapshot has changed nothing */
-    int unconfirmed = keeps_end && is_intact ? log_confirm_end(p->log) : 0;
-    if (!err) err = unconfirmed;
+    int err = keeps_end ? start_over_with_same_end(p, lineage, snapshot, len, now_ms)
+                        : log_start_over(p->log, lineage, snapshot, len, now_ms);
 
     /* Also after an error: some of it may have happened. */
     p->begun = false;

@@ -87,8 +87,10 @@ static const struct linked_topic *find_following(struct refill *r) {
 }
 
 static bool fail_at_log(struct refill *r, int err) {
-    return work_fail(r->work, KERR_KAFKA_STORAGE_ERROR, "The copy failed: %s.",
-                     err == OE_RANGE ? "the log has changed meanwhile" : oerr_text(err));
+    const char *why = err == OE_RANGE   ? "the log has changed meanwhile"
+                      : err == OE_AGAIN ? "the log is busy, or is being moved"
+                                        : oerr_text(err);
+    return work_fail(r->work, KERR_KAFKA_STORAGE_ERROR, "The copy failed: %s.", why);
 }
 
 /* ---- step 1 ---- */

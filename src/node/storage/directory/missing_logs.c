@@ -60,10 +60,8 @@ void logdir_judge_substitute(struct logdir *d, struct log *l, const struct uuid 
     if (!is_missing) return;
 
     log_lock(l);
-    if (log_open(l, now_ms) || l->end < entry.end) {
-        l->reached = entry.end;
-        loss_note(l, "its folder is gone, and the copy that replaces it is shorter");
-    }
+    if (log_open(l, now_ms) || l->end < entry.end)
+        log_note_lost_end(l, entry.end, "its folder is gone, and the copy that replaces it is shorter");
     log_unlock(l);
     d->stale = true;
 }

@@ -59,7 +59,9 @@ int log_move_begin(struct log *l, struct logdir *to, struct log_config *own, str
 int log_side_begin(struct log *l, struct log_config *own, struct log **side) {
     log_lock(l);
     struct logdir *dir = l->dir;
+    bool is_moving = l->copied;
     log_unlock(l);
+    if (is_moving) return OE_AGAIN;
 
     int err = logdir_create_future(dir, l, side);
     if (err) return err;
@@ -235,7 +237,7 @@ static int ready(struct log *l, struct log *f, int64_t now_ms) {
     if (err) return err;
     if (log_may_lack_records(l)) return OE_CORRUPT; /* the copy would not say so */
     if (is_busy(l) || l->end != f->end || f->recovery_point < log_flushed_offset(l)) return OE_AGAIN;
-    if (f->is_side && l->copied > 1) return OE_AGAIN; /* after a crash, the other copy might be promoted */
+    if (f->is_side && l->copied > 1) return OE_RANGE; /* after a crash, the other copy might be promoted */
     if (l->truncations != f->followed || f->resumed) return OE_AGAIN;
     if (logdir_has_taken(f->dir, l->name)) return OE_AGAIN;
     if (journal_creates(l) && !logdir_is_offline(l->dir)) return OE_AGAIN;

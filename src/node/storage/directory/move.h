@@ -28,7 +28,7 @@ void log_move_resume(struct log *l, struct log *future, struct log_config *own);
 /* A *side log* is a future log in the first one's own directory, which begins with another cluster's batches
  * for the same offsets. Call log_side_append until it has reached a point that the first log has, too, and
  * then continue as with a move. Where a move would start again, it fails with OE_RANGE. The next run deletes
- * it. */
+ * it. OE_AGAIN: the log is being moved. */
 int log_side_begin(struct log *l, struct log_config *own, struct log **side);
 /* *next: the offset that the batches were fetched at, and afterwards the side log's end. */
 int log_side_append(struct log *side, const uint8_t *batches, size_t len, struct log_history history,

@@ -263,7 +263,7 @@ static bool lacks_records(const struct log *l, const struct segment *s) {
     return false;
 }
 
-/* Reads a whole segment, and rebuilds its indexes. finish_whole_segment must follow. */
+/* Reads a whole segment, and rebuilds its indexes. The caller cuts a torn tail. */
 static int recover_whole_segment(struct recovery *c, struct segment *s, struct reading *r) {
     struct log *l = c->log;
     damage_remove_segment(l, s->base); /* what is still there is found again */
@@ -287,14 +287,9 @@ static int recover_whole_segment(struct recovery *c, struct segment *s, struct r
     free(r->aborts);
     r->aborts = NULL;
     r->abort_count = 0;
-    return err;
-}
 
-static int finish_whole_segment(struct recovery *c, struct segment *s, const struct reading *r) {
-    int err = r->torn ? cut_tail(c, s, r) : 0;
-    if (!err) err = fit_sums(c, s, r);
-    if (!err) err = log_flush_index(c->log, s);
-    return err ? err : segment_finish(c->log, s);
+    if (!err) err = log_flush_index(l, s);
+    return err ? err : segment_finish(l, s);
 }
 
 static int cut_segments(struct recovery *c, int first, const char *why) {
@@ -397,7 +392,8 @@ int recovery_read_from(struct recovery *c, int64_t offset) {
             const struct recovery_row *row = recovery_decide(c, next_segment_rows, facts);
             if (row->action == CUT_SEGMENTS && (err = cut_segments(c, i + 1, row->cut))) break;
         }
-        err = finish_whole_segment(c, &o->segments[i], &r);
+        if (r.torn) err = cut_tail(c, &o->segments[i], &r);
+        if (!err) err = fit_sums(c, &o->segments[i], &r);
         if (err || i + 1 == o->count) break;
 
         l->end = o->producers.end_offset = o->segments[i + 1].base;

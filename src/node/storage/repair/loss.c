@@ -129,12 +129,17 @@ int log_set_unconfirmed(struct log *l, bool unconfirmed) {
     ASSERT(log_is_locked(l));
     if (l->lacks_files || !l->on_disk) return 0;
     log_exclude_readers(l);
-    if (unconfirmed) return marker_write(l, MARKER_LACKS, l->end, 0);
 
     char path[LOG_PATH];
-    int err = marker_remove(l, MARKER_LACKS);
-    if (err == OE_NOTFOUND) return 0;
-    return err ? err : fs_sync_dir(log_fs(l), log_entry_path(l, "", path));
+    int err = unconfirmed ? marker_write(l, MARKER_LACKS, l->end, 0) : marker_remove(l, MARKER_LACKS);
+    if (!unconfirmed && err == OE_NOTFOUND) return 0;
+    if (!unconfirmed && !err) err = fs_sync_dir(log_fs(l), log_entry_path(l, "", path));
+    return !err || err == OE_NOSPC ? err : log_failed(l, err, "changing .ottla-lacks");
+}
+
+void log_note_lost_end(struct log *l, int64_t end, const char *why) {
+    if (l->reached < end) l->reached = end;
+    loss_note(l, why);
 }
 
 int log_confirm_end(struct log *l) {

@@ -37,6 +37,8 @@ void log_note_in_sync(struct log *l);
 
 /* Marks the log as lacking files. The mark survives a restart. `why` is for the node's log. [locked] */
 void loss_note(struct log *l, const char *why);
+/* The same for a log that is known to have reached that end. [locked] */
+void log_note_lost_end(struct log *l, int64_t end, const char *why);
 
 /* These wait for the disk, and return 0 or an error of the log. */
 

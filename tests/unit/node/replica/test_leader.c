@@ -679,7 +679,7 @@ static void an_epoch_without_records_outlives_an_idle_log(void **state) { /* R-2
     log_unlock(p->log);
 }
 
-static void a_leader_that_starts_over_uses_no_offset_twice(void **state) { /* */
+static void start_over_with_fault(void **state, enum sim_fault fault) {
     for (int n = 1, faulted = true; faulted; n++) {
         teardown(state);
         setup(state);
@@ -691,18 +691,24 @@ static void a_leader_that_starts_over_uses_no_offset_twice(void **state) { /* R-
         struct replica *p = replica_at(w, 1);
         log_lock(p->log);
         p->store.unchecked = true;
-        sim_disk_fault_at(disk, n, SIM_KILL);
+        sim_disk_fault_at(disk, n, fault);
         replica_go_on_after_store(p, &(struct lineage){.start = 2, .local_start = 2}, NULL, 0, WALL_MS);
+        assert_true(log_is_offline(p->log) || log_reached_offset(p->log) == 5);
         log_unlock(p->log);
         faulted = sim_disk_faulted(disk);
         sim_disk_fault_at(disk, 0, SIM_NONE);
         stop(w, 1, true);
-        if (faulted) sim_disk_restart(disk);
+        if (faulted && fault == SIM_KILL) sim_disk_restart(disk);
 
         start(w, 1);
         assert_int_equal(log_reached_offset(replica_at(w, 1)->log), 5);
         assert_true(faulted || !log_lacks_files(replica_at(w, 1)->log));
     }
+}
+
+static void a_leader_that_starts_over_uses_no_offset_twice(void **state) { /* */
+    start_over_with_fault(state, SIM_KILL);
+    start_over_with_fault(state, SIM_NOSPC);
 }
 
 /* Returns when a job that has waited for the lock is done, and the control thread has read its mail. */

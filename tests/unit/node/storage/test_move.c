@@ -694,12 +694,16 @@ static void a_side_log_waits_for_a_move(void **state) {
     struct log *f, *side;
     begin(&e, 1);
     assert_int_equal(append(&e, 10), 0);
+    assert_int_equal(log_side_begin(e.l, &e.own, &side), 0);
     assert_int_equal(log_move_begin(e.l, e.b, &e.own, &f), 0);
+    copy_all(&e, side);
+    assert_int_equal(log_move_finish(e.l, side, true, e.now), OE_RANGE);
+    log_move_cancel(e.l, side, e.now);
+    assert_int_equal(log_side_begin(e.l, &e.own, &side), OE_AGAIN);
+
+    log_move_cancel(e.l, f, e.now);
     assert_int_equal(log_side_begin(e.l, &e.own, &side), 0);
     copy_all(&e, side);
-
-    assert_int_equal(log_move_finish(e.l, side, true, e.now), OE_AGAIN);
-    log_move_cancel(e.l, f, e.now);
     assert_int_equal(log_move_finish(e.l, side, true, e.now), 0);
     end(&e);
 }
