@@ -218,7 +218,7 @@ static int fetch_again(struct follow *f, const char *why) {
 
     /* A log that is half emptied may no longer show why it had to be. */
     int err = log_set_unconfirmed(log, true);
-    if (err) return err;
+    if (err) return log_is_offline(log) ? err : OE_INVALID; /* there may be room later */
 
     LOG_WARN("replica", "%s: %s: rebuilding the log from broker %d", log_name(log), why,
              f->connection->leader);

@@ -29,6 +29,7 @@
 #include "base/mem.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/control.h"
+#include "kafka/record/hole.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/logdir_watch.h"
 #include "node/storage/directory/reserve.h"
@@ -360,13 +361,13 @@ static int persist_if_due(struct log *l, size_t bytes, int64_t batches) {
     return err == OE_DESCRIPTORS ? 0 : err;
 }
 
-/* Are all these bytes whole transaction markers? */
-static bool are_markers(const uint8_t *bytes, size_t n) {
+/* Are all these bytes complete batches of those kinds? They are small, and a partition waits for them. */
+static bool are_markers_or_holes(const uint8_t *bytes, size_t n) {
     for (size_t at = 0; at < n; at += (size_t)batch_size(bytes + at)) {
         const uint8_t *batch = bytes + at;
         int64_t size = batch_peek(batch, n - at);
         if (size < BATCH_HEADER || (uint64_t)size > n - at) return false;
-        if (batch_magic(batch) < 2 || !batch_is_control(batch)) return false;
+        if (batch_magic(batch) < 2 || !(batch_is_control(batch) || batch_is_hole(batch))) return false;
     }
     return true;
 }
@@ -375,7 +376,8 @@ static enum write_kind kind_of_queue(const struct log *l) {
     const struct log_open *o = l->open;
     enum write_kind kind = log_write_kind(l, false);
     for (int i = 0; i < o->queued; i++)
-        if (kind >= WRITE_STATE || !are_markers(o->queue[i].iov_base, o->queue[i].iov_len)) return kind;
+        if (kind >= WRITE_STATE || !are_markers_or_holes(o->queue[i].iov_base, o->queue[i].iov_len))
+            return kind;
     return WRITE_STATE;
 }
 
@@ -497,11 +499,11 @@ static int reject_for_room(struct log_append_result *r) {
     return OE_NOSPC;
 }
 
-/* Has the disk room for these batches? Transaction markers get in after other batches are refused. */
+/* Has the disk room for these batches? Markers and holes get in after other batches are refused. */
 static bool take_room(struct log *l, const struct log_append_args *args, bool as_follower) {
     enum write_kind kind = log_write_kind(l, as_follower);
     bool may_have_markers = kind < WRITE_STATE && args->origin != APPEND_CLIENT;
-    if (may_have_markers && are_markers(args->bytes, args->len)) kind = WRITE_STATE;
+    if (may_have_markers && are_markers_or_holes(args->bytes, args->len)) kind = WRITE_STATE;
     return log_take_room(l, kind, (int64_t)args->len);
 }
 

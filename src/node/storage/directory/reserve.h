@@ -18,7 +18,7 @@ enum write_kind {
     /* Records that a follower copies. It gets more room than a leader, so that on equal disks it can copy all
      * that the leader has accepted. */
     WRITE_COPIES,
-    WRITE_STATE,    /* the state of coordinators, tiered storage and alerts; transaction markers */
+    WRITE_STATE,    /* the state of coordinators, tiered storage and alerts; transaction markers; holes */
     WRITE_METADATA, /* never refused */
 };
 
