@@ -339,21 +339,43 @@ static bool has_expected_epoch(const struct verifier *v, const struct candidate 
     return expected < 0 || batch_leader_epoch(c->head) == expected;
 }
 
+/* The epoch of the next intact batch after c, however much damage lies between; -1: there is none. 0 or the
+ * error of the file. */
+static int find_later_epoch(const struct verifier *v, const struct candidate *c, int32_t *epoch) {
+    struct verify_limits limits = v->limits;
+    struct verifier ahead;
+    struct stretch found;
+    int step;
+    limits.epochs = NULL;
+    verifier_start(&ahead, v->file, &limits, c->position + c->size, c->last + 1);
+    ahead.tolerant = v->tolerant;
+    while ((step = verifier_next(&ahead, &found)) == VERIFY_DAMAGE) continue;
+
+    *epoch = step == VERIFY_END && limits.has_next_epoch ? limits.next_epoch : -1;
+    if (step == VERIFY_BATCH && batch_magic(found.head) >= 2) {
+        int32_t listed = listed_epoch(v, &(struct candidate){.first = found.from, .last = found.to - 1});
+        *epoch = listed < 0 ? batch_leader_epoch(found.head) : listed;
+    }
+    verifier_end(&ahead);
+    return step < 0 ? step : 0;
+}
+
 /* Where the list has no epoch, recovery takes them from the batches. One that is higher than
  * those on both sides must not be taken: no leader would know it. */
 static int is_epoch_spike(struct verifier *v, const struct candidate *c) {
-    struct candidate successor;
     int32_t own = batch_leader_epoch(c->head), before = epochs_for_offset(v->limits.epochs, c->first);
     if (own <= before) return 0;
 
-    if (c->position + c->size == v->limits.size)
-        return v->limits.has_next_epoch && before <= v->limits.next_epoch && v->limits.next_epoch < own;
+    /* Usually the next header agrees, which saves the search. */
+    struct candidate successor;
+    int found = c->position + c->size < v->limits.size ? read_successor(v, c, &successor) : 0;
+    if (found < 0) return found;
+    bool follows = found && successor.first == c->last + 1 && listed_epoch(v, &successor) < 0;
+    if (follows && batch_leader_epoch(successor.head) >= own) return 0;
 
-    int found = read_successor(v, c, &successor);
-    if (found <= 0) return found;
-    int32_t listed = listed_epoch(v, &successor),
-            after = listed < 0 ? batch_leader_epoch(successor.head) : listed;
-    return after >= 0 && before <= after && after < own ? has_right_crc(v, &successor) : 0;
+    int32_t after;
+    int err = find_later_epoch(v, c, &after);
+    return err ? err : after >= 0 && before <= after && after < own;
 }
 
 /* The log's epochs come from a file without a checksum. So a batch is blamed only if its neighbours agree

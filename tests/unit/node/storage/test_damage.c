@@ -357,6 +357,25 @@ static void an_epoch_that_stands_out_is_not_believed(void **state) {
     copy_destroy(whole);
 }
 
+/* The next batch is damaged too: in its offset, its length, its magic, its CRC or its records. */
+static void damage_hides_no_epoch_that_stands_out(void **state) {
+    static const int bytes[] = {6, 9, 16, 18, 100};
+    for (size_t i = 0; i < sizeof bytes / sizeof *bytes; i++) {
+        struct copy *c = filled(), *whole = filled();
+        copy_stop(c, STOP_POWER_CUT);
+        flip(c, 45, 13, 2);
+        flip(c, 46, bytes[i], 2);
+        copy_start(c);
+        assert_int_equal(log_latest_epoch(c->l), 4);
+
+        copy_repair(c, whole);
+        assert_string_equal(copy_losses(c), "");
+        assert_false(log_needs_repair(c->l));
+        copy_destroy(c);
+        copy_destroy(whole);
+    }
+}
+
 /* Both places that have them, so that they are rebuilt from the batches. */
 static void lose_epochs(struct copy *c) {
     copy_forget_checksums(c);
@@ -1273,6 +1292,7 @@ int main(void) {
         cmocka_unit_test(a_damaged_neighbour_does_not_vouch_for_an_offset),
         cmocka_unit_test(a_kill_does_not_cost_the_batch_after_an_unknown_gap),
         cmocka_unit_test(an_epoch_that_stands_out_is_not_believed),
+        cmocka_unit_test(damage_hides_no_epoch_that_stands_out),
         cmocka_unit_test(an_epoch_that_the_next_segment_contradicts_is_not_believed),
         cmocka_unit_test(a_damaged_epoch_does_not_make_a_record_of_zeros_look_torn),
         cmocka_unit_test(a_log_start_beyond_the_end_deletes_nothing),
