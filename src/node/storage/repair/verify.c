@@ -370,8 +370,8 @@ static int is_epoch_spike(struct verifier *v, const struct candidate *c) {
     struct candidate successor;
     int found = c->position + c->size < v->limits.size ? read_successor(v, c, &successor) : 0;
     if (found < 0) return found;
-    bool follows = found && successor.first == c->last + 1 && listed_epoch(v, &successor) < 0;
-    if (follows && batch_leader_epoch(successor.head) >= own) return 0;
+    int32_t next = found && listed_epoch(v, &successor) < 0 ? batch_leader_epoch(successor.head) : -1;
+    if (found && (next == own || (next > own && successor.first == c->last + 1))) return 0;
 
     int32_t after;
     int err = find_later_epoch(v, c, &after);
@@ -384,6 +384,7 @@ static int has_credible_epoch(struct verifier *v, const struct candidate *c) {
     if (!v->limits.epochs) return 1;
     if (!c->legacy && listed_epoch(v, c) < 0) {
         int spike = is_epoch_spike(v, c);
+        v->found_spike = spike > 0;
         return spike < 0 ? spike : !spike;
     }
 
@@ -614,9 +615,13 @@ int verifier_next(struct verifier *v, struct stretch *s) {
     if (err) return err;
 
     uint32_t resume = v->position + 1;
+    v->found_spike = false;
     int found = read_header(v, v->position, &c);
     int whole = found > 0 ? is_intact(v, &c, &resume) : found;
     if (whole < 0) return whole;
+
+    /* Its length and offsets are right. Together with damage after it, it might look like a torn tail. */
+    if (v->found_spike) return pass(v, s, c.position + c.size, c.last + 1, VERIFY_DAMAGE);
     if (!whole) return pass_bad_bytes(v, found ? &c : NULL, resume, s);
 
     v->contradicted |= crosses_range_border(v, &c);

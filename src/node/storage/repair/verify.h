@@ -75,6 +75,7 @@ struct verifier {
     int64_t next;      /* the offset after what it has passed */
     bool tolerant;     /* blocks that cannot be read count as damaged, instead of being an error */
     bool epoch_agreed; /* the batch before had the epoch that was expected */
+    bool found_spike;  /* all that is wrong with this batch is that its epoch stands out */
     /* Whole batches differ from the sums in a way that no damaged offset explains: this is another file. */
     bool contradicted;
     struct range_verdict range;

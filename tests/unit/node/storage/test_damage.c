@@ -357,19 +357,21 @@ static void an_epoch_that_stands_out_is_not_believed(void **state) {
     copy_destroy(whole);
 }
 
-/* The next batch is damaged too: in its offset, its length, its magic, its CRC or its records. */
+/* The next batch is damaged too. The two lie within the last segment, or end the one before it. */
 static void damage_hides_no_epoch_that_stands_out(void **state) {
-    static const int bytes[] = {6, 9, 16, 18, 100};
-    for (size_t i = 0; i < sizeof bytes / sizeof *bytes; i++) {
+    static const int cases[][2] = {{45, 6}, {45, 9}, {45, 16}, {45, 18}, {45, 100}, {38, 18}, {38, 100}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct copy *c = filled(), *whole = filled();
+        int offset = cases[i][0], byte = cases[i][1];
         copy_stop(c, STOP_POWER_CUT);
-        flip(c, 45, 13, 2);
-        flip(c, 46, bytes[i], 2);
+        flip(c, offset, 13, 2);
+        flip(c, offset + 1, byte, 2);
         copy_start(c);
         assert_int_equal(log_latest_epoch(c->l), 4);
+        assert_int_equal(log_end_offset(c->l), log_end_offset(whole->l));
 
         copy_repair(c, whole);
-        assert_string_equal(copy_losses(c), "");
+        assert_same_segment(c, whole, offset / SEGMENT * SEGMENT);
         assert_false(log_needs_repair(c->l));
         copy_destroy(c);
         copy_destroy(whole);
