@@ -226,7 +226,7 @@ def addresses(at: Installation, numbers: range) -> None:
 
 
 def fill_tables_of_addresses(at: Installation) -> None:
-    """A node remembers up to 4,096 clients in each. They are full before the first measure, so that any further growth is a leak."""
+    """A node remembers up to 4,096 clients in each. They are full before the first measure, so that filling them is not counted."""
     addresses(at, range(50_000, 54_500))
 
 

@@ -49,7 +49,7 @@ struct coord_batch {
     /* The outcome. */
     int16_t error;  /* a Kafka error code; NOT_LEADER_OR_FOLLOWER if the leader epoch is another one */
     int64_t next;   /* the offset after the batch */
-    bool committed; /* false: news of the commit, or of its failure, follows or has come meanwhile */
+    bool committed; /* false: news of the commit, or a resignation, follows or has come meanwhile */
 };
 
 /* The operations on partitions that the runtime needs. */
