@@ -199,6 +199,7 @@ struct log {
     bool on_disk;              /* its directory exists */
     _Atomic bool lacks_files;  /* log_lacks_files */
     bool rebuilding;           /* it lacks files, and has started over */
+    bool is_unconfirmed;       /* log_set_unconfirmed */
     bool has_rebuild_end;      /* `reached` is from a leader of this run */
     bool is_rebuilt;           /* it has flushed that far, so the manifest lists it as complete */
     bool start_moved;          /* since the last clean stop, so the manifest may not know it */
@@ -416,6 +417,7 @@ void log_note_synced(struct log *l, const struct log_extent *then, int64_t now_m
 struct found_files {
     struct checksum_file checksums;
     struct segment_bases deleted; /* the bases of the .log.deleted files */
+    int64_t expected_end;         /* loss_load */
     bool incomplete;              /* the log was left so (damage.h) */
     bool was_missing;             /* only the directory says that it lacks files, not its own folder */
 };

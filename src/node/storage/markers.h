@@ -16,7 +16,7 @@ enum marker {
     MARKER_CUT,        /* first: the offset of the truncation */
     MARKER_GAPS,       /* empty */
     MARKER_INCOMPLETE, /* a list, which damage.c writes and reads as bytes */
-    MARKER_LACKS,      /* first: the offset that the log had reached; second: 1 if it has started over */
+    MARKER_LACKS,      /* first: the offset that the log had reached; second: see repair/loss.c */
     MARKER_REFILL,     /* empty */
     MARKER_REMOTE,     /* the offsets [first, second) */
     MARKER_REWIND,     /* first: the rewind's number */

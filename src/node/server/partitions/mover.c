@@ -452,14 +452,14 @@ static void forget_left(struct mover *m, struct log *copy) {
     if (hashmap_get(&m->left, name, n) == copy) hashmap_del(&m->left, name, n);
 }
 
-struct log *mover_promote(struct mover *m, const char *name, const struct uuid *topic,
-                          const struct uuid *in) {
+struct log *mover_promote(struct mover *m, const char *name, const struct uuid *topic, const struct uuid *in,
+                          int64_t lost_end) {
     struct log *copy = hashmap_get(&m->left, name, strlen(name));
     if (!copy || log_is_offline(copy) || (in && !uuid_equal(id_of(m->node, log_dir(copy)), in))) return NULL;
     struct uuid id = log_find_topic_id(copy);
     if (!uuid_equal(&id, topic)) return NULL;
     forget_left(m, copy);
-    if (log_move_promote(copy)) return NULL;
+    if (log_move_promote(copy, lost_end)) return NULL;
     LOG_WARN("storage", "%s no longer exists: its copy in %s takes its place", name,
              logdir_path(log_dir(copy)));
     return copy;

@@ -24,8 +24,9 @@ struct uuid;
 struct mover *mover_create(struct node *n);
 /* Puts such a copy in the place of a log that is in none of the directories; NULL: there is no copy of that
  * topic. in: only if it is in the directory with this id, or NULL for any. On the thread that starts the
- * node, or control thread. */
-struct log *mover_promote(struct mover *m, const char *name, const struct uuid *topic, const struct uuid *in);
+ * node, or control thread. lost_end: as for log_move_promote. */
+struct log *mover_promote(struct mover *m, const char *name, const struct uuid *topic, const struct uuid *in,
+                          int64_t lost_end);
 /* After the replicas are open: the other copies continue, or are deleted. A copy whose log is lost is kept.
  */
 void mover_load(struct mover *m);

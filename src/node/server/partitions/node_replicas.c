@@ -121,16 +121,23 @@ static bool starts_over(const struct node *n, const struct partition *p, const s
 /* For a log that no directory has: a move's copy, or a stray. `only_in`: if set, only a copy there. */
 static struct log *find_substitute(struct node *n, const struct replica_topic *t, const char *name,
                                    bool is_replicated, const struct uuid *only_in) {
-    struct log *log = mover_promote(n->partitions->mover, name, &t->id, only_in);
+    int64_t lost_end = 0;
+    for (int i = 0; i < n->dirs->logdirs_n; i++) {
+        int64_t end = logdir_missing_end(n->dirs->logdirs[i], name, &t->id);
+        if (end > lost_end) lost_end = end;
+    }
+
+    struct log *log = mover_promote(n->partitions->mover, name, &t->id, only_in, lost_end);
     for (int i = 0; i < n->dirs->logdirs_n && !log && !only_in; i++)
-        log = logdir_take_back(n->dirs->logdirs[i], name, &t->id);
+        log = logdir_take_back(n->dirs->logdirs[i], name, &t->id, lost_end);
     if (!log) return NULL;
 
-    /* Its recovery depends on these. */
+    /* Its recovery depends on these, and shows whether it lacks records. A failure takes it offline. */
     log_set_config(log, t->config);
     log_set_replicated(log, is_replicated);
-    for (int i = 0; i < n->dirs->logdirs_n; i++)
-        logdir_judge_substitute(n->dirs->logdirs[i], log, &t->id, clock_wall_ms());
+    log_lock(log);
+    if (lost_end) log_open(log, clock_wall_ms());
+    log_unlock(log);
     return log;
 }
 

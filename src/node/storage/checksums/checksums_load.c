@@ -275,6 +275,17 @@ static void take_record(struct log *l, struct segment *s, const struct segment_r
         checksums_touch(l, s);
 }
 
+/* A repair has added the segment s for records that were missing at the end of the one before. It was
+ * interrupted before it could record that the rest of them is now missing here. */
+static void inherit_reach(const struct log *l, const struct checksum_file *file, struct segment *s) {
+    if (s == l->open->segments || s == log_active(l)) return;
+
+    const struct segment_record *before = checksums_find_record(file, s[-1].base);
+    if (!before || before->state != SEGMENT_REPAIRED || before->sums.reach <= s->base) return;
+    s->sums.reach = before->sums.reach;
+    s->in_repair = true;
+}
+
 int checksums_match_segments(struct log *l, struct checksum_file *file, const struct segment_bases *deleted) {
     struct log_open *o = l->open;
     int64_t swapped = file->successor.to ? file->successor.segment.base : -1;
@@ -291,7 +302,10 @@ int checksums_match_segments(struct log *l, struct checksum_file *file, const st
             record = NULL;
         }
 
-        if (record) take_record(l, s, record);
+        if (record)
+            take_record(l, s, record);
+        else
+            inherit_reach(l, file, s);
         if (!record || s->base == swapped) checksums_touch(l, s);
     }
     return 0;

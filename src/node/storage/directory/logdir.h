@@ -118,15 +118,14 @@ void logdir_release(struct log *l);
 int logdir_stray_log(struct log *l);
 /* Restores the log of that name and topic that an earlier run has put aside. NULL: there is none.
  * The directory must not have a log of that name. Call logdir_end_deletes afterwards. On the thread that
- * starts the node, or later on the control thread. */
-struct log *logdir_take_back(struct logdir *d, const char *name, const struct uuid *topic);
+ * starts the node, or later on the control thread. lost_end: as for log_move_promote. */
+struct log *logdir_take_back(struct logdir *d, const char *name, const struct uuid *topic, int64_t lost_end);
 
 /* If this directory had a log of that name and topic with records, and its folder is gone: an empty log that
  * lacks files (node/storage/repair/loss.h). Otherwise NULL. Call it only if no directory has the log. */
 struct log *logdir_revive_log(struct logdir *d, const char *name, const struct uuid *topic);
-/* A copy or a stray has just taken the name of `l`. If this directory had that log with more records, and its
- * folder is gone, `l` lacks files from now on. May recover it. */
-void logdir_judge_substitute(struct logdir *d, struct log *l, const struct uuid *topic, int64_t now_ms);
+/* The end offset that such a log had reached; 0: there is none. */
+int64_t logdir_missing_end(struct logdir *d, const char *name, const struct uuid *topic);
 /* Call it once all replicas have their logs: other folders that are gone no longer count as lost. */
 void logdir_forget_missing(struct logdir *d);
 

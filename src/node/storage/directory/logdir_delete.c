@@ -433,7 +433,7 @@ int logdir_replace(struct log *l, struct log *f, int64_t now_ms) {
     return 0;
 }
 
-int log_move_promote(struct log *f) {
+int log_move_promote(struct log *f, int64_t lost_end) {
     struct logdir *d = f->dir;
     char from[LOG_PATH], to[LOG_PATH];
     ASSERT(f->future && !f->open && !f->deleted);
@@ -444,6 +444,7 @@ int log_move_promote(struct log *f) {
     *strrchr(to, '.') = 0;
     int err = logdir_begin_changes(d);
     if (!err && logdir_has_gone(d, strrchr(to, '/') + 1)) err = log_begin_anew(f);
+    if (!err && lost_end > 0) err = loss_expect_end(f, lost_end);
     if (!err) err = fs_rename(d->fs, from, to);
     mutex_lock(&d->lock);
     hashmap_del(&d->logs, f->name, strlen(f->name));
@@ -477,7 +478,7 @@ int logdir_shed_former(struct log *l) {
     mutex_lock(&d->lock);
     logdir_add_gone(d, l->name);
     mutex_unlock(&d->lock);
-    l->on_disk = l->start_inside = l->rebuilding = l->has_gaps = false;
+    l->on_disk = l->start_inside = l->rebuilding = l->is_unconfirmed = l->has_gaps = false;
     l->lacks_files = false;
     l->start = l->end = l->written = l->recovery_point = l->size = 0;
     log_forget_listing(l);

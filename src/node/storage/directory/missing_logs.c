@@ -20,18 +20,25 @@ void logdir_add_missing(struct logdir *d, const struct manifest_entry *entry) {
 }
 
 /* With the directory's lock. False: nothing says that the log had begun. */
-static bool take_missing(struct logdir *d, const char *name, const struct uuid *topic,
+static bool find_missing(const struct logdir *d, const char *name, const struct uuid *topic,
                          struct manifest_entry *found) {
-    struct manifest_entry *listed = hashmap_del(&d->missing, name, strlen(name));
+    const struct manifest_entry *listed = hashmap_get(&d->missing, name, strlen(name));
     bool is_listed = listed && (uuid_is_zero(&listed->topic_id) || uuid_is_zero(topic) ||
                                 uuid_equal(&listed->topic_id, topic));
     bool is_former = listed && !is_listed;
     *found = is_listed ? *listed : (struct manifest_entry){.end = 0};
-    free(listed);
 
     int64_t written = is_former ? 0 : write_marks_missing_end(d, name);
     if (written > found->end) found->end = written;
     return found->end > 0 || found->lacks_files;
+}
+
+/* The same, and the list forgets it. */
+static bool take_missing(struct logdir *d, const char *name, const struct uuid *topic,
+                         struct manifest_entry *found) {
+    bool is_missing = find_missing(d, name, topic, found);
+    free(hashmap_del(&d->missing, name, strlen(name)));
+    return is_missing;
 }
 
 struct log *logdir_revive_log(struct logdir *d, const char *name, const struct uuid *topic) {
@@ -52,18 +59,12 @@ struct log *logdir_revive_log(struct logdir *d, const char *name, const struct u
     return l;
 }
 
-void logdir_judge_substitute(struct logdir *d, struct log *l, const struct uuid *topic, int64_t now_ms) {
+int64_t logdir_missing_end(struct logdir *d, const char *name, const struct uuid *topic) {
     struct manifest_entry entry;
     mutex_lock(&d->lock);
-    bool is_missing = take_missing(d, l->name, topic, &entry);
+    find_missing(d, name, topic, &entry);
     mutex_unlock(&d->lock);
-    if (!is_missing) return;
-
-    log_lock(l);
-    if (log_open(l, now_ms) || l->end < entry.end)
-        log_note_lost_end(l, entry.end, "its folder is gone, and the copy that replaces it is shorter");
-    log_unlock(l);
-    d->stale = true;
+    return entry.end;
 }
 
 void logdir_forget_missing(struct logdir *d) {

@@ -49,7 +49,9 @@ void log_move_leave(struct log *l, struct log *future);
 void log_move_cancel(struct log *l, struct log *future, int64_t now_ms);
 /* The first log is gone: a future log that an earlier run left becomes the log itself
  * (LogManager.recoverAbandonedFutureLogs). Closed, and no log of its name in its directory;
- * logdir_end_deletes is the caller's to call. On an error the directory is offline. */
-int log_move_promote(struct log *future);
+ * logdir_end_deletes is the caller's to call. On an error the directory is offline.
+ * lost_end: what the first log had reached (logdir_missing_end), or 0. If the copy turns out to be shorter
+ * when it is opened, it lacks files. */
+int log_move_promote(struct log *future, int64_t lost_end);
 
 #endif

@@ -47,7 +47,7 @@ static bool is_of(struct log *l, const char *name, const struct uuid *topic) {
     return uuid_equal(&id, topic);
 }
 
-struct log *logdir_take_back(struct logdir *d, const char *name, const struct uuid *topic) {
+struct log *logdir_take_back(struct logdir *d, const char *name, const struct uuid *topic, int64_t lost_end) {
     int found = -1;
     for (int i = 0; i < d->strays.n && !logdir_is_offline(d); i++) {
         if (!is_of(d->strays.at[i], name, topic)) continue;
@@ -64,5 +64,5 @@ struct log *logdir_take_back(struct logdir *d, const char *name, const struct uu
              "%s/%s had been moved aside, and is restored: the metadata assigns it to this directory",
              d->path, l->name);
     l->size = 0;
-    return log_move_promote(l) ? NULL : l;
+    return log_move_promote(l, lost_end) ? NULL : l;
 }

@@ -302,6 +302,7 @@ int recover_log(struct log *l, int64_t now_ms) {
     if (!err) err = conclude(&c);
     if (!err) err = save_findings(&c);
     conclude_missing(&c, err);
+    if (!err && c.found.expected_end) err = loss_judge_end(l, c.found.expected_end);
     vec_free(&c.saved);
     vec_free(&c.found.deleted);
     checksum_file_free(&c.found.checksums);

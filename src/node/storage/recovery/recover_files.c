@@ -348,9 +348,9 @@ int recover_files(struct log *l, struct found_files *found) {
     if (!err && all.cut) err = read_cut(l);
     if (!err && !all.any && l->trust != TRUST_ALL && !has_had_records(l)) err = begin_anew(l);
     forget_former_topic(l);
-    found->was_missing = l->lacks_files && !all.lacks && !log_knows_offsets(l);
+    if (!err && all.lacks) found->expected_end = loss_load(l);
+    found->was_missing = l->lacks_files && (!all.lacks || found->expected_end) && !log_knows_offsets(l);
     if (found->was_missing) l->lacks_files = false; /* for now, to see what this recovery finds */
-    if (!err && all.lacks) loss_load(l);
     l->has_gaps = all.gaps;
     if (all.keys) key_index_found(l);
 

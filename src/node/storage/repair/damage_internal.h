@@ -78,10 +78,15 @@ int loss_note_removal(struct log *l);
 /* Somebody has changed the folder while the node runs. If it has segments that the log does not know, as an
  * older copy may, the log lacks files. */
 void loss_check_folder(struct log *l);
-/* Recovery has found the file that says so. */
-void loss_load(struct log *l);
+/* Recovery has found the file that says so, and the log lacks files. But if loss_expect_end has written it,
+ * this only returns that end, for loss_judge_end. Otherwise 0. */
+int64_t loss_load(struct log *l);
 /* Writes that file. */
 int loss_save(struct log *l);
+/* A closed copy is about to replace a log that had reached this end. Notes that in its folder, durably. */
+int loss_expect_end(const struct log *copy, int64_t end);
+/* Recovery has read such a copy. If it is shorter, it lacks files. */
+int loss_judge_end(struct log *l, int64_t expected);
 /* The log copies a gap from one that was compacted once. From now on, its gaps are no damage. */
 void log_keep_gap(struct log *l);
 /* The log has started over, and has no gaps. */

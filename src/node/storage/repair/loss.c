@@ -17,6 +17,10 @@
 
 enum { BASE_DIGITS = 20 };
 
+/* The second number of .ottla-lacks. Earlier versions take ONLY_IF_SHORTER for MUST_START_OVER. No single
+ * flipped bit turns one of the other digits into it. */
+enum { MUST_START_OVER = 0, HAS_STARTED_OVER = 1, ONLY_IF_SHORTER = 6 };
+
 bool log_may_lack_records(const struct log *l) { return l->lacks_files || log_is_incomplete(l); }
 bool log_lacks_files(const struct log *l) { return l->lacks_files; }
 bool log_must_rebuild(const struct log *l) { return l->lacks_files && !l->rebuilding; }
@@ -63,7 +67,9 @@ int loss_save(struct log *l) {
     write_marks_note_lack(l);
     if (!l->lacks_files || !l->on_disk) return 0;
     log_exclude_readers(l);
-    return marker_write(l, MARKER_LACKS, l->reached, l->rebuilding);
+
+    bool may_continue = l->rebuilding && !l->is_unconfirmed;
+    return marker_write(l, MARKER_LACKS, l->reached, may_continue ? HAS_STARTED_OVER : MUST_START_OVER);
 }
 
 void loss_note(struct log *l, const char *why) {
@@ -112,28 +118,41 @@ int loss_note_removal(struct log *l) {
     return loss_save(l);
 }
 
-void loss_load(struct log *l) {
-    if (log_knows_offsets(l) && l->lacks_files) return;
+int64_t loss_load(struct log *l) {
+    if (log_knows_offsets(l) && l->lacks_files) return 0;
 
     /* An earlier version left it empty. If it is damaged, the log starts over once more. */
     struct marker_value saved;
     marker_read(l, MARKER_LACKS, &saved);
+    if (saved.second == ONLY_IF_SHORTER && saved.first > 0) return saved.first;
 
     l->lacks_files = true;
-    l->rebuilding = saved.second == 1;
+    l->rebuilding = saved.second == HAS_STARTED_OVER;
     if (l->reached <= 0 && saved.first > 0) l->reached = saved.first;
     write_marks_note_lack(l);
+    return 0;
+}
+
+static int remove_marker(const struct log *l) {
+    char path[LOG_PATH];
+    int err = marker_remove(l, MARKER_LACKS);
+    if (!err) err = fs_sync_dir(log_fs(l), log_entry_path(l, "", path));
+    return err == OE_NOTFOUND ? 0 : err;
 }
 
 int log_set_unconfirmed(struct log *l, bool unconfirmed) {
     ASSERT(log_is_locked(l));
-    if (l->lacks_files || !l->on_disk) return 0;
+    bool was_unconfirmed = l->is_unconfirmed;
+    l->is_unconfirmed = unconfirmed;
+    if (log_must_rebuild(l) || !l->on_disk) return 0;
     log_exclude_readers(l);
 
-    char path[LOG_PATH];
-    int err = unconfirmed ? marker_write(l, MARKER_LACKS, l->end, 0) : marker_remove(l, MARKER_LACKS);
-    if (!unconfirmed && err == OE_NOTFOUND) return 0;
-    if (!unconfirmed && !err) err = fs_sync_dir(log_fs(l), log_entry_path(l, "", path));
+    int err;
+    if (l->lacks_files)
+        err = loss_save(l);
+    else
+        err = unconfirmed ? marker_write(l, MARKER_LACKS, l->end, MUST_START_OVER) : remove_marker(l);
+    if (err && unconfirmed) l->is_unconfirmed = was_unconfirmed;
     return !err || err == OE_NOSPC ? err : log_failed(l, err, "changing .ottla-lacks");
 }
 
@@ -149,21 +168,40 @@ int log_confirm_end(struct log *l) {
 }
 
 int log_note_caught_up(struct log *l) {
-    char path[LOG_PATH];
     ASSERT(log_is_locked(l));
     if (!l->lacks_files) return 0;
     log_exclude_readers(l);
 
+    /* An unconfirmed log keeps its marker, which says already that it must start over. */
     int err = logdir_begin_changes(l->dir);
-    if (!err) err = marker_remove(l, MARKER_LACKS);
-    if (!err) err = fs_sync_dir(log_fs(l), log_entry_path(l, "", path));
-    if (err && err != OE_NOTFOUND) return log_failed(l, err, "ending a rebuild");
+    if (!err && !l->is_unconfirmed) err = remove_marker(l);
+    if (err) return log_failed(l, err, "ending a rebuild");
 
     l->lacks_files = l->rebuilding = l->is_rebuilt = false;
     l->reached = 0;
     write_marks_note_lack(l);
     l->dir->stale = true; /* the manifest would have the next start repeat all this */
     return 0;
+}
+
+/* ---- a copy in the place of a folder that is gone ---- */
+
+int loss_expect_end(const struct log *copy, int64_t end) {
+    struct marker_value saved;
+    int err = marker_read(copy, MARKER_LACKS, &saved);
+    bool lacks_files = err != OE_NOTFOUND && saved.second != ONLY_IF_SHORTER;
+    return marker_write(copy, MARKER_LACKS, saved.first > end ? saved.first : end,
+                        lacks_files ? MUST_START_OVER : ONLY_IF_SHORTER);
+}
+
+int loss_judge_end(struct log *l, int64_t expected) {
+    if (l->end < expected)
+        log_note_lost_end(l, expected, "its folder is gone, and the copy that replaces it is shorter");
+    l->dir->stale = true;
+    if (l->lacks_files) return 0;
+
+    int err = logdir_begin_changes(l->dir);
+    return err ? err : remove_marker(l);
 }
 
 /* ---- segments that somebody else has put into the folder ---- */
@@ -237,6 +275,7 @@ int log_rebuild(struct log *l, int64_t leader_end, int64_t now_ms) {
         if (err) return log_failed(l, err, "rebuilding");
         err = log_truncate_fully(l, 0, now_ms);
         if (err) return err;
+        l->is_unconfirmed = false;
     }
 
     l->rebuilding = true;
@@ -320,5 +359,8 @@ int log_accept_loss(struct log *l, int64_t now_ms) {
         if (reached > l->end) err = log_skip_to(l, reached, now_ms);
     }
     if (!err) err = logdir_sync(l->dir, logdir_next_sync(l->dir));
-    return err ? err : log_note_caught_up(l);
+    if (err) return err;
+
+    l->is_unconfirmed = false;
+    return log_note_caught_up(l);
 }

@@ -49,8 +49,9 @@ int log_rebuild(struct log *l, int64_t leader_end, int64_t now_ms);
  * error they still lack files. [free] */
 void logdir_end_rebuilds(struct logdir *d, struct log *const *logs, int count, int64_t now_ms);
 /* Sets or clears a mark that makes the log count as lacking files when it is next opened, and as having
- * reached its present end. For a copy that this process has yet to confirm (node/replica/purges.h), and
- * around a change that must not be left half done. [locked] */
+ * reached its present end. A rebuild then starts over; its end does not clear the mark. For a copy that this
+ * process has yet to confirm (node/replica/purges.h), and around a change that must not be left half done.
+ * [locked] */
 int log_set_unconfirmed(struct log *l, bool unconfirmed);
 /* Clears that mark, once all that the log has now is on the disk. [locked] */
 int log_confirm_end(struct log *l);

@@ -524,10 +524,14 @@ static int replace_tail(struct repair *r, int index, struct segment *s) {
     int64_t size = position + (int64_t)r->batches.len;
     ASSERT(position + r->range.size == s->size); /* no intact batch follows the range */
 
-    /* Whole files may be missing, and their transaction indexes with them. */
-    int err = r->has_records && size > s->size ? damage_make_incomplete(l, s->base) : 0;
     bool full = (position && size > l->config->segment_bytes) || r->next - 1 - s->base > INT32_MAX;
-    if (!err && full && !r->range.size && r->batches.len && r->first > s->base) {
+    bool needs_segment = full && !r->range.size && r->batches.len && r->first > s->base;
+
+    /* Whole files may be missing, and their transaction indexes with them. After a crash, recovery must read
+     * a new segment to see what it still lacks. */
+    bool must_be_read = needs_segment || (r->has_records && size > s->size);
+    int err = must_be_read ? damage_make_incomplete(l, s->base) : 0;
+    if (!err && needs_segment) {
         err = insert_segment(r, &s);
         size -= position;
         position = 0;

@@ -551,6 +551,17 @@ static int is_last_batch(struct verifier *v, const uint8_t *head, struct candida
     return c->first > v->next && (right || v->limits.end < INT64_MAX || offsets == batch_count(head));
 }
 
+/* The batch at the verifier's position, whose header is `head`, claims to reach beyond the file's end. Is its
+ * length damaged, and c the next batch? */
+static int follows_overlong_batch(struct verifier *v, const uint8_t *head, const struct candidate *c) {
+    if (c->first != batch_last_offset(head) + 1) return 0;
+    if (c->legacy || batch_leader_epoch(c->head) >= batch_leader_epoch(head)) return 1;
+
+    struct candidate before = {.position = v->position, .size = c->position - v->position};
+    memcpy(before.head, head, BATCH_HEADER);
+    return before.size >= BATCH_HEADER ? has_right_crc(v, &before) : 0;
+}
+
 /* A power cut has left bad bytes beyond what is known to be on the disk. A torn write shows as sectors of
  * zeros, or as a file that ends within a batch. Other bytes were written whole, and damaged later: perhaps
  * days ago, because the recovery point moves only when the log is flushed. */
@@ -571,7 +582,7 @@ static int find_continuation_after_rot(struct verifier *v, const struct candidat
     /* If the file ends within the batch, what was found may be the value of one of its records. */
     bool unfinished =
         batch_base_offset(head) == v->next && batch_peek(head, BATCH_HEADER) > v->limits.size - v->position;
-    return !unfinished || c->first == batch_last_offset(head) + 1;
+    return unfinished ? follows_overlong_batch(v, head, c) : 1;
 }
 
 static int pass(struct verifier *v, struct stretch *s, uint32_t position, int64_t next,

@@ -5,6 +5,7 @@
 #include "node/storage/cleaner/cleaner.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/repair/aside.h"
+#include "node/storage/repair/loss.h"
 
 enum { RETENTION_MS = 1000 };
 
@@ -246,6 +247,44 @@ static void a_restart_does_not_end_the_doubt(void **state) {
     assert_caught_up(w, 1, false, 1);
 }
 
+/* Node 3 has lost files, and has started over. It is complete when it has reached `end`. */
+static void begin_rebuild(struct world *w, int64_t end) {
+    struct log *log = replica_at(w, 3)->log;
+    log_lock(log);
+    loss_note(log, "a test says so");
+    assert_int_equal(log_rebuild(log, end, WALL_MS), 0);
+    log_unlock(log);
+}
+
+/* The doubt arises while the log is rebuilt. The restart comes before the rebuild has ended, or after. */
+static void a_rebuild_does_not_end_the_doubt(void **state) {
+    for (int ends = 0; ends <= 1; ends++) {
+        teardown(state);
+        setup(state);
+        struct world *w = *state;
+        w->hides_purges = true;
+        begin_first_copy(w);
+        begin_rebuild(w, 2);
+        follow_leader(w, 3);
+        while (!end_at(w, 3)) assert_true(fetch_by(w, 3, NULL));
+        w->now_ms += RETENTION_MS;
+        purge(w, "a");
+        while (end_at(w, 3) < end_at(w, 1)) assert_true(fetch_by(w, 3, NULL));
+
+        struct log *log = replica_at(w, 3)->log;
+        if (ends) logdir_end_rebuilds(w->peers[2].dir, &log, 1, WALL_MS);
+        assert_int_equal(log_lacks_files(log), !ends);
+        assert_true(has_offset(w, 3, 0));
+
+        stop(w, 3, true);
+        start(w, 3);
+        follow_leader(w, 3);
+        fetch_all(w, 3);
+        assert_int_equal(end_at(w, 3), end_at(w, 1));
+        assert_false(has_offset(w, 3, 0));
+    }
+}
+
 /* Node 2 has not cleaned its log, so the new copy has offset 0 again, and its tombstone. */
 static void a_new_leader_does_not_end_the_doubt(void **state) {
     struct world *w = *state;
@@ -463,6 +502,7 @@ int main(void) {
         TEST(a_slow_copy_is_kept_if_the_leader_still_has_it),
         TEST(a_slow_copy_starts_over_if_not),
         TEST(a_restart_does_not_end_the_doubt),
+        TEST(a_rebuild_does_not_end_the_doubt),
         TEST(a_new_leader_does_not_end_the_doubt),
         TEST(a_refused_comparison_does_not_end_the_doubt),
         TEST(a_changed_retention_voids_the_time),

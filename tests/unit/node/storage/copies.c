@@ -225,6 +225,7 @@ const char *copy_read(struct copy *c) {
              at += size) {
             const uint8_t *b = bytes + at;
             assert_int_equal(batch_check(b, (size_t)size), 0);
+            if (c->config.cleanup_compact && batch_base_offset(b) > offset) offset = batch_base_offset(b);
             assert_int_equal(batch_base_offset(b), offset);
             if (batch_count(b)) assert_int_equal(batch_max_timestamp(b), COPY_NOW + offset);
             if (batch_count(b)) add_offset(&o, offset, false);

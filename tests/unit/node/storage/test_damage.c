@@ -399,8 +399,7 @@ static void an_epoch_that_the_next_segment_contradicts_is_not_believed(void **st
     copy_destroy(whole);
 }
 
-static void append_zeros(struct copy *c, int32_t epoch) {
-    static const uint8_t zeros[1200];
+static void append_value(struct copy *c, int32_t epoch, const uint8_t *value, size_t size) {
     struct batch_options options = BATCH_OPTIONS_NONE;
     options.base_offset = log_end_offset(c->l);
     options.leader_epoch = epoch;
@@ -408,7 +407,7 @@ static void append_zeros(struct copy *c, int32_t epoch) {
     struct batch_builder b;
     struct log_append_args args = {.leader_epoch = epoch, .origin = APPEND_REPLICATION, .now_ms = COPY_NOW};
     batch_builder_init(&b, &options, 1 << 20);
-    assert_int_equal(batch_builder_add(&b, COPY_NOW + options.base_offset, "k", 1, zeros, sizeof zeros), 0);
+    assert_int_equal(batch_builder_add(&b, COPY_NOW + options.base_offset, "k", 1, value, size), 0);
     assert_int_equal(batch_builder_finish(&b, c->codec, &args.bytes, &args.len), 0);
 
     struct log_append_result result;
@@ -421,10 +420,11 @@ static void append_zeros(struct copy *c, int32_t epoch) {
 
 /* At offset 10 the batch is the last of its segment. */
 static void a_damaged_epoch_does_not_make_a_record_of_zeros_look_torn(void **state) {
+    static const uint8_t zeros[1200];
     for (int offset = 10; offset >= 5; offset -= 5) {
         struct copy *c = copy_create(SEGMENT);
         copy_append(c, 3, offset);
-        append_zeros(c, 3);
+        append_value(c, 3, zeros, sizeof zeros);
         copy_append(c, 3, BATCHES - offset - 1);
         copy_stop(c, STOP_POWER_CUT);
         flip(c, offset, 13, 2);
@@ -436,6 +436,26 @@ static void a_damaged_epoch_does_not_make_a_record_of_zeros_look_torn(void **sta
         assert_string_equal(copy_read(c), ALL);
         copy_destroy(c);
     }
+}
+
+/* The torn record's value has batches of another log, with an older epoch. The batch before it is the first
+ * of its epoch, which only the batches tell. */
+static void a_value_in_a_torn_batch_contradicts_no_epoch(void **state) {
+    struct copy *other = filled(), *c = copy_create(SEGMENT);
+    size_t size;
+    const uint8_t *batches = sim_disk_bytes(other->disk, copy_path(0, ".log"), &size);
+    copy_append(c, 3, 5);
+    copy_append(c, 4, 1);
+    append_value(c, 4, batches + 7 * BATCH_BYTES, 4 * BATCH_BYTES);
+    copy_stop(c, STOP_POWER_CUT);
+    copy_overwrite(c, 0, NULL, 0, 10 * BATCH_BYTES);
+    lose_epochs(c);
+
+    copy_start(c);
+    assert_string_equal(copy_read(c), "0-5");
+    assert_false(log_needs_repair(c->l));
+    copy_destroy(c);
+    copy_destroy(other);
 }
 
 /* The list of epochs begins with the log start, so it cannot contradict such a batch. */
@@ -618,6 +638,54 @@ static void repaired_records_are_cleaned_again(void **state) {
         copy_destroy(c);
     }
     copy_destroy(intact);
+}
+
+/* A compacted log with the offsets 0 to 19 in its first segment, and 30 to 34 in its second. */
+static struct copy *with_gap_after_first_segment(void) {
+    struct copy *c = copy_create(SEGMENT);
+    c->config.cleanup_compact = true;
+    copy_append(c, 3, SEGMENT);
+    log_lock(c->l);
+    assert_int_equal(log_skip_to(c->l, 30, COPY_NOW), 0);
+    log_unlock(c->l);
+    copy_append(c, 3, 5);
+    return c;
+}
+
+/* The piece gets a segment of its own, because the segments are smaller now. Whatever is still missing after
+ * it would look like a part of the gap. */
+static void a_crash_in_a_repair_forgets_no_missing_tail(void **state) {
+    struct copy *whole = with_gap_after_first_segment();
+    size_t size;
+    const uint8_t *bytes = sim_disk_bytes(whole->disk, copy_path(0, ".log"), &size);
+    struct repair_copy piece = {bytes + 10 * BATCH_BYTES, 5 * BATCH_BYTES, INT64_MAX, true};
+
+    for (int n = 2, faulted = true; faulted; n++) {
+        struct copy *c = with_gap_after_first_segment();
+        copy_stop(c, STOP_CLEAN);
+        copy_overwrite(c, 0, NULL, 0, 10 * BATCH_BYTES);
+        c->config.segment_bytes = 10 * BATCH_BYTES;
+        copy_start(c);
+
+        struct repair *r = repair_begin(c->l, 0);
+        assert_int_equal(repair_offer(r, &piece), REPAIR_USEFUL);
+        sim_disk_fault_at(c->disk, n / 2, n % 2 ? SIM_KILL : SIM_POWER_CUT);
+        repair_apply(r, COPY_NOW, "a test");
+        repair_end(r);
+        faulted = sim_disk_faulted(c->disk);
+        assert_true(faulted || copy_has_file(c, copy_path(10, ".log")));
+        sim_disk_fault_at(c->disk, 0, SIM_NONE);
+        copy_stop(c, STOP_KILL);
+        if (faulted) sim_disk_restart(c->disk);
+
+        copy_start(c);
+        copy_stop(c, STOP_KILL); /* the first recovery must pass its findings on */
+        copy_start(c);
+        copy_repair(c, whole);
+        assert_string_equal(copy_read(c), "0-19 30-34");
+        copy_destroy(c);
+    }
+    copy_destroy(whole);
 }
 
 /* The gap came from the leader, and lies between two segments. Nothing says that the topic is compacted: it
@@ -1295,6 +1363,7 @@ int main(void) {
         cmocka_unit_test(a_kill_does_not_cost_the_batch_after_an_unknown_gap),
         cmocka_unit_test(an_epoch_that_stands_out_is_not_believed),
         cmocka_unit_test(damage_hides_no_epoch_that_stands_out),
+        cmocka_unit_test(a_value_in_a_torn_batch_contradicts_no_epoch),
         cmocka_unit_test(an_epoch_that_the_next_segment_contradicts_is_not_believed),
         cmocka_unit_test(a_damaged_epoch_does_not_make_a_record_of_zeros_look_torn),
         cmocka_unit_test(a_log_start_beyond_the_end_deletes_nothing),
@@ -1312,6 +1381,7 @@ int main(void) {
         cmocka_unit_test(an_interrupted_recovery_forgets_no_abort),
         cmocka_unit_test(an_epoch_below_the_log_start_is_not_believed),
         cmocka_unit_test(repaired_records_are_cleaned_again),
+        cmocka_unit_test(a_crash_in_a_repair_forgets_no_missing_tail),
         cmocka_unit_test(a_damaged_marker_does_not_join_two_transactions),
         cmocka_unit_test(without_its_index_a_lost_marker_is_no_commit),
         cmocka_unit_test(an_abort_that_the_other_copy_has_cleaned_away_leaves_the_index),

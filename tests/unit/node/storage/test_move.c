@@ -434,7 +434,7 @@ static void a_part_of_a_copy_is_kept(void **state) {
     f = NULL;
     logdir_each(e.b, see_future, &f);
     assert_non_null(f);
-    assert_int_equal(log_move_promote(f), 0);
+    assert_int_equal(log_move_promote(f, 0), 0);
     assert_int_equal(logdir_end_deletes(e.b), 0);
     assert_ptr_equal(logdir_find(e.b, "t-0"), f);
     check_log(&e, f, 7);
@@ -516,7 +516,7 @@ static void check_side_log_after_cut(struct env *e) {
     if (!l) {
         logdir_each(e->a, see_future, &l);
         assert_non_null(l);
-        assert_int_equal(log_move_promote(l), 0);
+        assert_int_equal(log_move_promote(l, 0), 0);
     }
     check_log(e, l, e->flushed);
     assert_int_equal(log_start_offset(l), 0);
@@ -708,29 +708,51 @@ static void a_side_log_waits_for_a_move(void **state) {
     end(&e);
 }
 
-static void only_a_whole_copy_replaces_a_lost_folder(void **state) {
-    for (int batches = 19; batches <= 20; batches++) {
-        struct env e;
-        struct log *f;
-        int64_t moved;
-        begin(&e, 1);
-        assert_int_equal(append(&e, 20), 0);
-        assert_int_equal(logdir_checkpoint(e.a), 0);
-        assert_int_equal(log_move_begin(e.l, e.b, &e.own, &f), 0);
-        for (int i = 0; i < batches; i++)
-            assert_int_equal(log_move_some(e.l, f, 1, e.codec, e.now, &moved), 0);
-        log_move_leave(e.l, f);
-        assert_int_equal(fs_rename(sim_disk_fs(e.disk), "/a/t-0", "/lost"), 0);
-        restart_after_kill(&e);
+/* The log has 20 batches, and its folder is gone. The copy has so many of them. */
+static void lose_folder_during_move(struct env *e, int batches) {
+    struct log *f;
+    int64_t moved;
+    begin(e, 1);
+    assert_int_equal(append(e, 20), 0);
+    assert_int_equal(logdir_checkpoint(e->a), 0);
+    assert_int_equal(log_move_begin(e->l, e->b, &e->own, &f), 0);
+    for (int i = 0; i < batches; i++)
+        assert_int_equal(log_move_some(e->l, f, 1, e->codec, e->now, &moved), 0);
+    log_move_leave(e->l, f);
+    assert_int_equal(fs_rename(sim_disk_fs(e->disk), "/a/t-0", "/lost"), 0);
+    restart_after_kill(e);
+}
 
-        logdir_each(e.b, see_future, &f);
-        assert_int_equal(log_move_promote(f), 0);
-        logdir_judge_substitute(e.a, f, &(struct uuid){{1, 2, 3}}, e.now);
-        check_log(&e, f, batches);
-        assert_int_equal(log_lacks_files(f), batches < 20);
-        assert_int_equal(log_reached_offset(f), 20);
-        end(&e);
+/* As a starting node does. */
+static struct log *find_or_promote(struct env *e) {
+    struct log *f = logdir_find(e->b, "t-0");
+    if (!f) {
+        logdir_each(e->b, see_future, &f);
+        log_move_promote(f, logdir_missing_end(e->a, "t-0", &(struct uuid){{1, 2, 3}}));
     }
+    log_lock(f);
+    log_open(f, e->now);
+    log_unlock(f);
+    return f;
+}
+
+static void only_a_whole_copy_replaces_a_lost_folder(void **state) {
+    for (int batches = 19; batches <= 20; batches++)
+        for (int n = 1, faulted = true; faulted; n++) {
+            struct env e;
+            lose_folder_during_move(&e, batches);
+            sim_disk_fault_at(e.disk, n, SIM_KILL);
+            struct log *f = find_or_promote(&e);
+            faulted = sim_disk_faulted(e.disk);
+            if (!faulted) assert_int_equal(log_lacks_files(f), batches < 20);
+            restart_after_kill(&e);
+
+            f = find_or_promote(&e);
+            check_log(&e, f, batches);
+            assert_int_equal(log_lacks_files(f), batches < 20);
+            assert_int_equal(log_reached_offset(f), 20);
+            end(&e);
+        }
 }
 
 static void power_is_cut_at_every_point(void **state) { faults(SIM_POWER_CUT); }

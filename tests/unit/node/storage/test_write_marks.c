@@ -132,7 +132,7 @@ static void a_log_that_was_taken_back(void **state) {
     assert_int_equal(logdir_close(e->d, now), 0);
     open_dir(e);
     logdir_set_broker_epoch(e->d, EPOCH);
-    struct log *l = logdir_take_back(e->d, "t-0", &id);
+    struct log *l = logdir_take_back(e->d, "t-0", &id, 0);
     assert_non_null(l);
     assert_int_equal(logdir_end_deletes(e->d), 0);
     write_one(e, l);
