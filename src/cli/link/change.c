@@ -146,6 +146,9 @@ static int report_refusal(struct change *x) {
     bool is_closed = x->verb == LINK_VERB_CREATE && strstr(why, "closed the connection");
     const char *hint =
         is_closed ? "; if the source requires TLS or a login, see `ottla link create --help`" : "";
+    bool drains = x->verb == LINK_VERB_PROMOTE || x->verb == LINK_VERB_REVERSE;
+    if (drains && code == KERR_REQUEST_TIMED_OUT)
+        hint = "; if the source is only slow, or the link is far behind, raise --timeout-ms";
     if (code == KERR_RESOURCE_NOT_FOUND)
         hint = cli_name_offer(&x->admin, NAME_LINK, admin_cstr(&x->admin, x->request.name), "");
 

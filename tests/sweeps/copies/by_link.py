@@ -186,7 +186,8 @@ class LinkStory:
 
         gate.slow, gate.fetch_delay = set(), 0.7
         self.last_act()
-        outcome = self.link(verb, *words, may_fail=True)
+        # The services at the source are stopped one by one, and each takes several of those delayed fetches.
+        outcome = self.link(verb, *words, "--timeout-ms", "120000", may_fail=True)
         gate.fetch_delay = 0
         if outcome.status:
             if not any(topic.deleted <= past.now and topic.name in outcome.warnings for topic in past.topics):
