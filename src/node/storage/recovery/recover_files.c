@@ -339,6 +339,32 @@ static int read_checksums(struct log *l, struct checksum_file *checksums) {
     return 0;
 }
 
+/* The base of the last segment that the log is known to have had before its first one; -1: there is none. */
+static int64_t find_base_before_first(const struct log *l, const struct checksum_file *checksums) {
+    int64_t first = l->open->segments[0].base, base = -1;
+    for (int i = 0; i < checksums->segments.n && checksums->segments.at[i].base < first; i++)
+        base = checksums->segments.at[i].base;
+    if (base < 0) return -1;
+
+    /* The checksums may be older than the last segment that was left to the store. */
+    struct marker_value left;
+    marker_read(l, MARKER_REMOTE, &left);
+    return base < left.second && left.second < first ? left.second : base;
+}
+
+/* After a power cut, the checksums do not miss a segment that was not flushed. But if it was the first, the
+ * log would seem to start later. Retention would have left its .log.deleted (checksums.h). */
+static void check_first_segment(struct log *l, const struct checksum_file *checksums,
+                                const struct segment_bases *deleted) {
+    if (!l->replicated || !l->open->count || l->open->segments[0].base <= l->start) return;
+    int64_t base = find_base_before_first(l, checksums);
+    if (base < 0) return;
+
+    for (int i = 0; i < deleted->n; i++)
+        if (base <= deleted->at[i] && deleted->at[i] < l->open->segments[0].base) return;
+    loss_note(l, "its first segment is gone");
+}
+
 int recover_files(struct log *l, struct found_files *found) {
     struct names all = {0};
     char dir[LOG_PATH];
@@ -358,6 +384,7 @@ int recover_files(struct log *l, struct found_files *found) {
     if (!err) err = settle_leftovers(l, &all, &found->checksums);
     if (!err) err = add_segments(l, &all, &found->checksums);
     if (!err) err = checksums_match_segments(l, &found->checksums, &all.deleted);
+    if (!err) check_first_segment(l, &found->checksums, &all.deleted);
     if (!err) err = match_indexes(l, &all, &found->checksums);
 
     found->incomplete = all.incomplete;

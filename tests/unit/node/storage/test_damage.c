@@ -258,6 +258,17 @@ static void a_removed_segment_is_fetched_again(void **state) {
     copy_destroy(whole);
 }
 
+/* Nothing was flushed. Retention would have left a .log.deleted. */
+static void a_removed_first_segment_does_not_pass_for_retention(void **state) {
+    struct copy *c = filled();
+    assert_int_equal(logdir_checkpoint(c->d), 0);
+    copy_stop(c, STOP_POWER_CUT);
+    sim_disk_remove(c->disk, copy_path(0, ".log"));
+    copy_start(c);
+    assert_true(log_needs_repair(c->l));
+    copy_destroy(c);
+}
+
 /* A power cut leaves sectors unwritten. What follows them was never flushed, and must not outlive them. */
 static void a_torn_tail_is_cut_and_put_aside(void **state) {
     static const uint8_t zeros[512];
@@ -1358,6 +1369,7 @@ int main(void) {
         cmocka_unit_test(a_log_with_a_damaged_tail_takes_no_records_until_it_is_repaired),
         cmocka_unit_test(zeros_and_missing_bytes_are_damage),
         cmocka_unit_test(a_removed_segment_is_fetched_again),
+        cmocka_unit_test(a_removed_first_segment_does_not_pass_for_retention),
         cmocka_unit_test(a_torn_tail_is_cut_and_put_aside),
         cmocka_unit_test(a_damaged_neighbour_does_not_vouch_for_an_offset),
         cmocka_unit_test(a_kill_does_not_cost_the_batch_after_an_unknown_gap),

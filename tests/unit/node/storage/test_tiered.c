@@ -75,6 +75,35 @@ static void a_start_beyond_the_end_gives_up_no_remote_record(void **state) {
     copy_destroy(c);
 }
 
+/* The log was flushed up to the base of the segment that is removed. The flush came before the roll that began
+ * that segment, or after it; the checksums describe it only in the second case. */
+static void a_power_cut_hides_no_removed_first_segment(void **state) {
+    for (int rolled = 0; rolled <= 1; rolled++)
+        for (int removed = 0; removed <= 1; removed++) {
+            struct copy *c = copy_create(5);
+            c->config.remote_storage = true;
+            assert_int_equal(logdir_checkpoint(c->d), 0);
+            copy_append(c, 1, 5);
+            if (rolled) assert_int_equal(log_roll(c->l, COPY_NOW), 0);
+            assert_int_equal(log_flush(c->l, COPY_NOW), 0);
+            size_t size;
+            const uint8_t *bytes = sim_disk_bytes(c->disk, copy_checksums_path(), &size);
+            uint8_t *flushed = memcpy(malloc(size), bytes, size);
+
+            copy_append(c, 1, 1);
+            assert_int_equal(drop(c, 5), 1);
+            copy_append(c, 1, 6);
+            copy_stop(c, STOP_POWER_CUT);
+            sim_disk_set_content(c->disk, copy_checksums_path(), flushed, size);
+            if (removed) sim_disk_remove(c->disk, copy_path(5, ".log"));
+
+            copy_start(c);
+            assert_int_equal(log_needs_repair(c->l), removed);
+            free(flushed);
+            copy_destroy(c);
+        }
+}
+
 static void retention_is_not_the_logs_business(void **state) {
     struct copy *c = tiered_log();
     c->config.retention_bytes = c->config.retention_ms = 0;
@@ -474,6 +503,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(the_start_outlives_every_kind_of_stop),
                                        cmocka_unit_test(the_start_outlives_lost_checksums),
                                        cmocka_unit_test(a_start_beyond_the_end_gives_up_no_remote_record),
+                                       cmocka_unit_test(a_power_cut_hides_no_removed_first_segment),
                                        cmocka_unit_test(retention_is_not_the_logs_business),
                                        cmocka_unit_test(another_history_is_not_dropped),
                                        cmocka_unit_test(the_same_epoch_with_another_tag_is_not_dropped),
