@@ -306,6 +306,7 @@ static void take_over(struct log *l, struct log *f) {
     l->dir = f->dir;
     l->entry = f->entry;
     f->entry = NULL;
+    write_marks_note_lack(l);
     l->start = f->start;
     l->end = l->written = f->end;
     l->epochs_noted = true;
@@ -444,7 +445,10 @@ int log_move_promote(struct log *f, int64_t lost_end) {
     *strrchr(to, '.') = 0;
     int err = logdir_begin_changes(d);
     if (!err && logdir_has_gone(d, strrchr(to, '/') + 1)) err = log_begin_anew(f);
-    if (!err && lost_end > 0) err = loss_expect_end(f, lost_end);
+    if (!err && lost_end > 0) {
+        write_marks_expect_less(f); /* after a kill, its end must not be known before it is judged */
+        err = loss_expect_end(f, lost_end);
+    }
     if (!err) err = fs_rename(d->fs, from, to);
     mutex_lock(&d->lock);
     hashmap_del(&d->logs, f->name, strlen(f->name));

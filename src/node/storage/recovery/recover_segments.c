@@ -394,6 +394,7 @@ int recovery_read_from(struct recovery *c, int64_t offset) {
         }
         if (r.torn) err = cut_tail(c, &o->segments[i], &r);
         if (!err) err = fit_sums(c, &o->segments[i], &r);
+        o->segments[i].in_repair &= damage_from(l, &o->segments[i], 0) != NULL;
         if (err || i + 1 == o->count) break;
 
         l->end = o->producers.end_offset = o->segments[i + 1].base;

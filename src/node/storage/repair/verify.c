@@ -552,7 +552,7 @@ static int is_last_batch(struct verifier *v, const uint8_t *head, struct candida
 }
 
 /* The batch at the verifier's position, whose header is `head`, claims to reach beyond the file's end. Is its
- * length damaged, and c the next batch? */
+ * length damaged, and c the next batch? Epochs never fall, so a lower one needs the CRC as a proof. */
 static int follows_overlong_batch(struct verifier *v, const uint8_t *head, const struct candidate *c) {
     if (c->first != batch_last_offset(head) + 1) return 0;
     if (c->legacy || batch_leader_epoch(c->head) >= batch_leader_epoch(head)) return 1;

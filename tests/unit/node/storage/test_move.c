@@ -747,6 +747,9 @@ static void only_a_whole_copy_replaces_a_lost_folder(void **state) {
             if (!faulted) assert_int_equal(log_lacks_files(f), batches < 20);
             restart_after_kill(&e);
 
+            f = logdir_find(e.b, "t-0");
+            if (f && batches < 20)
+                assert_false(log_knows_end(f)); /* nobody hears of it before it is judged */
             f = find_or_promote(&e);
             check_log(&e, f, batches);
             assert_int_equal(log_lacks_files(f), batches < 20);
