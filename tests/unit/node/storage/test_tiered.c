@@ -75,8 +75,8 @@ static void a_start_beyond_the_end_gives_up_no_remote_record(void **state) {
     copy_destroy(c);
 }
 
-/* The log was flushed up to the base of the segment that is removed. The flush came before the roll that began
- * that segment, or after it; the checksums describe it only in the second case. */
+/* The log was flushed up to the base of the segment that is removed. The flush came before the roll that
+ * began that segment, or after it; the checksums describe it only in the second case. */
 static void a_power_cut_hides_no_removed_first_segment(void **state) {
     for (int rolled = 0; rolled <= 1; rolled++)
         for (int removed = 0; removed <= 1; removed++) {
