@@ -16,6 +16,7 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/search.h"
 #include "base/vec.h"
 #include "kafka/record/batch.h"
 #include "node/storage/recovery/recovery.h"
@@ -341,15 +342,18 @@ static int read_checksums(struct log *l, struct checksum_file *checksums) {
 
 /* The base of the last segment that the log is known to have had before its first one; -1: there is none. */
 static int64_t find_base_before_first(const struct log *l, const struct checksum_file *checksums) {
-    int64_t first = l->open->segments[0].base, base = -1;
-    for (int i = 0; i < checksums->segments.n && checksums->segments.at[i].base < first; i++)
-        base = checksums->segments.at[i].base;
-    if (base < 0) return -1;
+    int64_t first = l->open->segments[0].base;
+    int place = lower_bound(i, checksums->segments.n, checksums->segments.at[i].base < first);
+    if (!place) return -1;
+    const struct segment_record *last = &checksums->segments.at[place - 1];
+    if (last->state != SEGMENT_ACTIVE) return last->base;
 
-    /* The checksums may be older than the last segment that was left to the store. */
+    /* The checksums may be older than the last segment that was left to the store. But an offset within the
+     * one that they know is a log start, not a base. */
     struct marker_value left;
     marker_read(l, MARKER_REMOTE, &left);
-    return base < left.second && left.second < first ? left.second : base;
+    bool is_later_base = left.second > last->base && left.second >= last->sums.reach && left.second < first;
+    return is_later_base ? left.second : last->base;
 }
 
 /* After a power cut, the checksums do not miss a segment that was not flushed. But if it was the first, the
