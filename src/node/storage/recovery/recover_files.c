@@ -340,32 +340,18 @@ static int read_checksums(struct log *l, struct checksum_file *checksums) {
     return 0;
 }
 
-/* The base of the last segment that the log is known to have had before its first one; -1: there is none. */
-static int64_t find_base_before_first(const struct log *l, const struct checksum_file *checksums) {
-    int64_t first = l->open->segments[0].base;
-    int place = lower_bound(i, checksums->segments.n, checksums->segments.at[i].base < first);
-    if (!place) return -1;
-    const struct segment_record *last = &checksums->segments.at[place - 1];
-    if (last->state != SEGMENT_ACTIVE) return last->base;
-
-    /* The checksums may be older than the last segment that was left to the store. But an offset within the
-     * one that they know is a log start, not a base. */
-    struct marker_value left;
-    marker_read(l, MARKER_REMOTE, &left);
-    bool is_later_base = left.second > last->base && left.second >= last->sums.reach && left.second < first;
-    return is_later_base ? left.second : last->base;
-}
-
 /* After a power cut, the checksums do not miss a segment that was not flushed. But if it was the first, the
  * log would seem to start later. Retention would have left its .log.deleted (checksums.h). */
 static void check_first_segment(struct log *l, const struct checksum_file *checksums,
                                 const struct segment_bases *deleted) {
     if (!l->replicated || !l->open->count || l->open->segments[0].base <= l->start) return;
-    int64_t base = find_base_before_first(l, checksums);
-    if (base < 0) return;
+
+    int64_t first = l->open->segments[0].base;
+    int earlier = lower_bound(i, checksums->segments.n, checksums->segments.at[i].base < first);
+    if (!earlier) return;
 
     for (int i = 0; i < deleted->n; i++)
-        if (base <= deleted->at[i] && deleted->at[i] < l->open->segments[0].base) return;
+        if (checksums->segments.at[earlier - 1].base <= deleted->at[i] && deleted->at[i] < first) return;
     loss_note(l, "its first segment is gone");
 }
 

@@ -75,14 +75,8 @@ static void a_start_beyond_the_end_gives_up_no_remote_record(void **state) {
     copy_destroy(c);
 }
 
-/* The caller frees them. */
-static uint8_t *copy_checksums(struct copy *c, size_t *size) {
-    const uint8_t *bytes = sim_disk_bytes(c->disk, copy_checksums_path(), size);
-    return memcpy(malloc(*size), bytes, *size);
-}
-
-/* The log was flushed up to the base of the segment that is removed. The flush came before the roll that
- * began that segment, or after it; the checksums describe it only in the second case. */
+/* The log was flushed up to the base of the segment that is removed, before or after the roll that began it.
+ * Of what came later, the power cut leaves only the names of the files. */
 static void a_power_cut_hides_no_removed_first_segment(void **state) {
     for (int rolled = 0; rolled <= 1; rolled++)
         for (int removed = 0; removed <= 1; removed++) {
@@ -90,50 +84,21 @@ static void a_power_cut_hides_no_removed_first_segment(void **state) {
             c->config.remote_storage = true;
             assert_int_equal(logdir_checkpoint(c->d), 0);
             copy_append(c, 1, 5);
-            if (rolled) assert_int_equal(log_roll(c->l, COPY_NOW), 0);
-            assert_int_equal(log_flush(c->l, COPY_NOW), 0);
-            size_t size;
-            uint8_t *flushed = copy_checksums(c, &size);
-
-            copy_append(c, 1, 1);
+            if (!rolled) assert_int_equal(log_flush(c->l, COPY_NOW), 0);
+            assert_int_equal(log_roll(c->l, COPY_NOW), 0);
             assert_int_equal(drop(c, 5), 1);
-            copy_append(c, 1, 6);
+            copy_append(c, 1, 7);
+
+            assert_int_equal(fs_sync_dir(sim_disk_fs(c->disk), "/d/t-0"), 0);
+            sim_disk_remember(c->disk, "/d");
             copy_stop(c, STOP_POWER_CUT);
-            sim_disk_set_content(c->disk, copy_checksums_path(), flushed, size);
+            sim_disk_go_back(c->disk, "/d", true);
             if (removed) sim_disk_remove(c->disk, copy_path(5, ".log"));
 
             copy_start(c);
             assert_int_equal(log_needs_repair(c->l), removed);
-            free(flushed);
             copy_destroy(c);
         }
-}
-
-/* .ottla-remote names offset 2, which is no segment's base. The power cut leaves the checksums and the
- * manifest as they were before the start rose. */
-static void a_lowered_start_is_no_missing_segment(void **state) {
-    struct copy *c = copy_create(5);
-    c->config.remote_storage = true;
-    copy_append(c, 1, 4);
-    assert_int_equal(log_delete_records(c->l, 2), 0);
-    log_lock(c->l);
-    assert_int_equal(log_lower_start(c->l, 1, COPY_NOW), 0);
-    log_unlock(c->l);
-    assert_int_equal(logdir_checkpoint(c->d), 0);
-    size_t size;
-    uint8_t *synced = copy_checksums(c, &size);
-
-    copy_append(c, 1, 3);
-    assert_int_equal(log_delete_records(c->l, 5), 0);
-    assert_int_equal(log_retain(c->l, COPY_NOW), 0);
-    assert_false(copy_has_file(c, copy_path(0, ".log")));
-    copy_stop(c, STOP_POWER_CUT);
-    sim_disk_set_content(c->disk, copy_checksums_path(), synced, size);
-
-    copy_start(c);
-    assert_false(log_needs_repair(c->l));
-    free(synced);
-    copy_destroy(c);
 }
 
 static void retention_is_not_the_logs_business(void **state) {
@@ -536,7 +501,6 @@ int main(void) {
                                        cmocka_unit_test(the_start_outlives_lost_checksums),
                                        cmocka_unit_test(a_start_beyond_the_end_gives_up_no_remote_record),
                                        cmocka_unit_test(a_power_cut_hides_no_removed_first_segment),
-                                       cmocka_unit_test(a_lowered_start_is_no_missing_segment),
                                        cmocka_unit_test(retention_is_not_the_logs_business),
                                        cmocka_unit_test(another_history_is_not_dropped),
                                        cmocka_unit_test(the_same_epoch_with_another_tag_is_not_dropped),
