@@ -13,7 +13,8 @@
  *      are harmed while it runs, but starts again. It needs its operator only for a harmed meta.properties,
  *      and if nothing tells its metadata directory from that of a new cluster.
  *  F2. A leader's log starts at or after every deletion that all replicas have acknowledged, and no later
- *      than was asked for. It ends at or after every acknowledged record.
+ *      than was asked for. It ends at or after every acknowledged record. A deletion does not count if the
+ *      checksums of a replica are harmed before its manifest has it.
  *  F3. A lookup by time has the same answer on all replicas.
  *  F4. Each replica in sync has the last committed value of each key of a compacted topic, no deleted key,
  *      and no aborted value. No transaction that has ended holds its last stable offset back.

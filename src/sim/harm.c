@@ -15,6 +15,8 @@
 #include "base/vec.h"
 #include "node/cluster/log/directories.h"
 #include "node/cluster/log/promises.h"
+#include "node/storage/checksums/checksums.h"
+#include "node/storage/directory/manifest.h"
 #include "sim/cluster.h"
 #include "sim/settings.h"
 
@@ -236,6 +238,53 @@ static bool harm_entry(struct member *m, struct random *random, const struct ent
     }
 }
 
+/* A new disk with the directory's manifest in its root. Only the node may open files on its own disk. */
+static struct sim_disk *copy_manifest(struct member *m, const char *dir) {
+    struct sim_disk *copy = sim_disk_create(1);
+    for (int i = 0; i < 2; i++) {
+        char path[HARM_PATH];
+        size_t size;
+        snprintf(path, sizeof path, "%s/.ottla-manifest-%d", dir, i);
+        const uint8_t *bytes = sim_disk_bytes(m->disk, path, &size);
+        if (bytes) sim_disk_set_content(copy, strrchr(path, '/'), bytes, size);
+    }
+    return copy;
+}
+
+/* The log start that the manifest in this directory has for the log; 0: none. */
+static int64_t read_listed_start(struct member *m, const char *dir, const char *log) {
+    struct sim_disk *copy = copy_manifest(m, dir);
+    struct manifest manifest;
+    struct manifest_entry entry;
+    int64_t start = 0;
+    if (!manifest_read(sim_disk_fs(copy), "", &manifest))
+        while (manifest_next(&manifest, &entry))
+            if (!strcmp(entry.name, log)) start = entry.start;
+
+    manifest_free(&manifest);
+    sim_disk_destroy(copy);
+    return start;
+}
+
+/* Until the manifest has a deletion, only the log's checksums do (src/node/storage/README.md, "What the files
+ * cannot prove"). So F2 no longer counts on a later one. */
+static void forgive_latest_deletions(struct member *m, const char *harmed) {
+    for (int i = 0; i < m->cluster->dirs_n; i++)
+        for (int32_t index = 0; index < TRANSACTIONS_PARTITIONS; index++) {
+            char log[KIND], folder[HARM_PATH];
+            snprintf(log, sizeof log, CLUSTER_TRANSACTIONS "-%d", index);
+            snprintf(folder, sizeof folder, "%s/%s", member_dir(i), log);
+            struct kstr rest = kstr_after(kstr_of(harmed), folder);
+            if (rest.len && !kstr_begins_with(rest, "/" CHECKSUMS_FILE)) continue;
+
+            int64_t listed = read_listed_start(m, member_dir(i), log);
+            struct watch_partition *known = &m->cluster->watch.partitions[WATCH_TRANSACTIONS][index];
+            if (known->deleted <= listed) continue;
+            LOG_INFO("sim", "%s: the manifest has %s from offset %lld on", m->name, log, (long long)listed);
+            known->deleted = listed;
+        }
+}
+
 bool harm_do(struct member *m, struct random *random, bool whole, const char *name, struct vote_harms *votes,
              struct harm *harm) {
     struct entries all = {0};
@@ -245,6 +294,7 @@ bool harm_do(struct member *m, struct random *random, bool whole, const char *na
 
     bool done = chosen && harm_entry(m, random, chosen, votes, harm);
     if (done) m->harmed_segments += count_segments_below(&all, chosen);
+    if (done) forgive_latest_deletions(m, chosen->path);
     vec_free(&all);
     return done;
 }
