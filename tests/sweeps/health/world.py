@@ -126,8 +126,12 @@ class World:
         """Starts with its first use."""
         # A busy machine may hold up a probe. That must not become an alert before the clients are in the grey zone.
         sending = {"alertmanagers": self.receiver.url, "timeout_ms": 1000 * WELL} if self.receiver else {}
+
+        # It takes over the connectors of a web process that hangs, so it needs their settings.
+        settings = self.service.settings if self.service else {}
+        of_workers = [f"-X{key}={value}" for key, value in settings.items() if key.startswith("ottla.connect.")]
         with open(os.path.join(self.trial.folder, "web.log"), "ab") as log:
-            web = Web(self.bootstrap, *options(interval_ms=500, **sending), log=log)
+            web = Web(self.bootstrap, *options(interval_ms=500, **sending), *of_workers, log=log)
         self.console_since = time.monotonic()
         self.stack.enter_context(web.process)
         self.stack.callback(web.process.kill)
