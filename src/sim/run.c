@@ -21,7 +21,8 @@ enum {
     PRODUCERS = 4,
     GROUP_MEMBERS = SHARERS,
     FINISH_MS = 300000,
-    RECORDS_PER_FINISH = 30000, /* a single member of a share group reads so many in that time */
+    RECORDS_PER_FINISH = 30000,   /* a single member of a share group reads so many in that time */
+    ACCEPTANCES_PER_FINISH = 200, /* or accepts so often, if it gets a record at a time */
     POLL_MS = 100,
     ROUNDS_APART = 30,
     SETTLE_MS = 3000,
@@ -115,12 +116,13 @@ static void start_clients(struct run *r, struct cluster *c) {
     if (r->options->seed % WIDE_READER_EVERY == 1) start_client(r, c, "wide", 0, sim_wide_reader);
 }
 
-/* How often the group has got through RECORDS_PER_FINISH records. */
+/* How often the groups have done what FINISH_MS allows for. A share group gets records singly once its
+ * members have let their locks time out often, and then gets no new ones for minutes. */
 static int64_t progress_of(const struct cluster *c) {
     int64_t records = 0;
     for (int p = 0; p < c->partitions; p++)
         records += c->history.covered[p] + c->classic.committed[p] + c->sharing.partitions[p].next;
-    return records / RECORDS_PER_FINISH;
+    return records / RECORDS_PER_FINISH + c->sharing.acceptances / ACCEPTANCES_PER_FINISH;
 }
 
 static const char *unfinished_client(const struct run *r, const struct cluster *c) {

@@ -97,12 +97,15 @@ void sharing_let_go(struct sharing *s, const struct shared_delivery *d) {
 }
 
 void sharing_accepted(struct sharing *s, const struct shared_delivery *d) {
+    bool is_first = false;
     for (int64_t o = d->first; d->epoch >= 0 && o <= d->last; o++) {
         struct shared_record *r = slot(s, d->partition, o);
         if (r->accepted) continue;
         r->accepted = sharing_now();
         r->accepted_in = d->epoch;
+        is_first = true;
     }
+    s->acceptances += is_first;
 }
 
 void sharing_returned(struct sharing *s, const struct shared_delivery *d) {

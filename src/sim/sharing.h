@@ -55,7 +55,8 @@ struct sharing {
         int32_t session; /* a session for which S2 or S4 was broken if it is still open; 0: none */
         char how[160];
     } wronged[SHARERS];
-    int64_t deliveries; /* count */
+    int64_t deliveries;  /* count */
+    int64_t acceptances; /* how many have accepted a record for the first time */
     bool is_queue;
     int64_t letters_owed;
     int members_ended;
