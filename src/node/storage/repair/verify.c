@@ -30,6 +30,7 @@ void verifier_start(struct verifier *v, struct file *file, const struct verify_l
     ASSERT(position <= limits->size && next >= limits->base);
     *v = (struct verifier){
         .limits = *limits, .file = file_ref(file), .position = position, .next = next, .epoch_agreed = true};
+    v->last_epoch = limits->epochs && next > 0 ? epochs_for_offset(limits->epochs, next - 1) : -1;
     v->window_cap =
         (uint32_t)least(WINDOW, limits->size - (limits->sums && limits->sums->ranges ? 0 : position));
     v->window = xmalloc(v->window_cap + 1);
@@ -349,6 +350,7 @@ static int find_later_epoch(const struct verifier *v, const struct candidate *c,
     limits.epochs = NULL;
     verifier_start(&ahead, v->file, &limits, c->position + c->size, c->last + 1);
     ahead.tolerant = v->tolerant;
+    ahead.last_epoch = batch_leader_epoch(c->head);
     while ((step = verifier_next(&ahead, &found)) == VERIFY_DAMAGE) continue;
 
     *epoch = step == VERIFY_END && limits.has_next_epoch ? limits.next_epoch : -1;
@@ -552,10 +554,11 @@ static int is_last_batch(struct verifier *v, const uint8_t *head, struct candida
 }
 
 /* The batch at the verifier's position, whose header is `head`, claims to reach beyond the file's end. Is its
- * length damaged, and c the next batch? Epochs never fall, so a lower one needs the CRC as a proof. */
+ * length damaged, and c the next batch? Epochs never fall, so a lower one needs the CRC as a proof. But the
+ * epoch in `head` may be damaged too, so it counts only together with that of the batch before. */
 static int follows_overlong_batch(struct verifier *v, const uint8_t *head, const struct candidate *c) {
     if (c->first != batch_last_offset(head) + 1) return 0;
-    if (c->legacy || batch_leader_epoch(c->head) >= batch_leader_epoch(head)) return 1;
+    if (c->legacy || batch_leader_epoch(c->head) >= least(batch_leader_epoch(head), v->last_epoch)) return 1;
 
     struct candidate before = {.position = v->position, .size = c->position - v->position};
     memcpy(before.head, head, BATCH_HEADER);
@@ -636,6 +639,7 @@ int verifier_next(struct verifier *v, struct stretch *s) {
     if (!whole) return pass_bad_bytes(v, found ? &c : NULL, resume, s);
 
     v->contradicted |= crosses_range_border(v, &c);
+    v->last_epoch = c.legacy ? -1 : batch_leader_epoch(c.head);
     pass(v, s, c.position + c.size, c.last + 1, VERIFY_BATCH);
     s->from = c.first;
     s->head_size = (uint32_t)least(c.size, VERIFY_HEAD);

@@ -269,6 +269,26 @@ static void a_removed_first_segment_does_not_pass_for_retention(void **state) {
     copy_destroy(c);
 }
 
+/* The checksums on the disk were saved before the segment at 100 began. */
+static void a_removed_first_segment_is_missed_by_older_checksums(void **state) {
+    for (int removed = 0; removed <= 1; removed++) {
+        struct copy *c = filled();
+        assert_int_equal(logdir_checkpoint(c->d), 0);
+        assert_int_equal(log_truncate_fully(c->l, 100, COPY_NOW), 0);
+        copy_append(c, 5, BATCHES);
+
+        assert_int_equal(fs_sync_dir(sim_disk_fs(c->disk), "/d/t-0"), 0);
+        sim_disk_remember(c->disk, "/d");
+        copy_stop(c, STOP_POWER_CUT);
+        sim_disk_go_back(c->disk, "/d", true);
+        if (removed) sim_disk_remove(c->disk, copy_path(100, ".log"));
+
+        copy_start(c);
+        assert_int_equal(log_lacks_files(c->l), removed);
+        copy_destroy(c);
+    }
+}
+
 /* A power cut leaves sectors unwritten. What follows them was never flushed, and must not outlive them. */
 static void a_torn_tail_is_cut_and_put_aside(void **state) {
     static const uint8_t zeros[512];
@@ -467,6 +487,40 @@ static void a_value_in_a_torn_batch_contradicts_no_epoch(void **state) {
     assert_false(log_needs_repair(c->l));
     copy_destroy(c);
     copy_destroy(other);
+}
+
+static void a_value_in_a_segments_first_batch_is_no_successor(void **state) {
+    struct copy *other = filled(), *c = copy_create(SEGMENT);
+    size_t size;
+    const uint8_t *batches = sim_disk_bytes(other->disk, copy_path(20, ".log"), &size);
+    copy_append(c, 4, SEGMENT);
+    append_value(c, 4, batches + BATCH_BYTES, 4 * BATCH_BYTES);
+    copy_stop(c, STOP_POWER_CUT);
+    copy_overwrite(c, 20, NULL, 0, 4 * BATCH_BYTES);
+
+    copy_start(c);
+    assert_string_equal(copy_read(c), "0-19");
+    assert_false(log_needs_repair(c->l));
+    copy_destroy(c);
+    copy_destroy(other);
+}
+
+/* Its length reaches beyond the file's end, its epoch is above its successor's, and its CRC fails. */
+static void three_faults_in_a_batch_do_not_make_it_look_torn(void **state) {
+    for (int offset = 40; offset <= 44; offset += 4) {
+        struct copy *whole = filled(), *c = filled();
+        copy_stop(c, STOP_POWER_CUT);
+        flip(c, offset, 9, 2);
+        flip(c, offset, 13, 2);
+        flip(c, offset, 100, 0);
+
+        copy_start(c);
+        assert_int_equal(log_end_offset(c->l), BATCHES);
+        copy_repair(c, whole);
+        assert_same_segment(c, whole, 40);
+        copy_destroy(c);
+        copy_destroy(whole);
+    }
 }
 
 /* The list of epochs begins with the log start, so it cannot contradict such a batch. */
@@ -1370,12 +1424,15 @@ int main(void) {
         cmocka_unit_test(zeros_and_missing_bytes_are_damage),
         cmocka_unit_test(a_removed_segment_is_fetched_again),
         cmocka_unit_test(a_removed_first_segment_does_not_pass_for_retention),
+        cmocka_unit_test(a_removed_first_segment_is_missed_by_older_checksums),
         cmocka_unit_test(a_torn_tail_is_cut_and_put_aside),
         cmocka_unit_test(a_damaged_neighbour_does_not_vouch_for_an_offset),
         cmocka_unit_test(a_kill_does_not_cost_the_batch_after_an_unknown_gap),
         cmocka_unit_test(an_epoch_that_stands_out_is_not_believed),
         cmocka_unit_test(damage_hides_no_epoch_that_stands_out),
         cmocka_unit_test(a_value_in_a_torn_batch_contradicts_no_epoch),
+        cmocka_unit_test(a_value_in_a_segments_first_batch_is_no_successor),
+        cmocka_unit_test(three_faults_in_a_batch_do_not_make_it_look_torn),
         cmocka_unit_test(an_epoch_that_the_next_segment_contradicts_is_not_believed),
         cmocka_unit_test(a_damaged_epoch_does_not_make_a_record_of_zeros_look_torn),
         cmocka_unit_test(a_log_start_beyond_the_end_deletes_nothing),
