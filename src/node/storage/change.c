@@ -26,14 +26,14 @@ static int rename_deleted(struct log *l, int64_t base, const char *suffix) {
     return err == OE_NOTFOUND ? 0 : err;
 }
 
-int log_set_aside(struct log *l, struct segment *s, int64_t now_ms, bool snapshot) {
+int log_set_aside(struct log *l, struct segment *s, int64_t now_ms, bool is_replaced) {
     static const char *const suffixes[] = {".log", ".index", ".timeindex", ".txnindex"};
     char stem[LOG_PATH];
     int err = 0;
     ASSERT(l->on_disk && log_is_locked(l));
     write_marks_expect_less(l);
     if (l->keys) key_index_drop(l, s->base);
-    bool has_snapshot = snapshot && producers_has_snapshot(&l->open->producers, s->base);
+    bool has_snapshot = !is_replaced && producers_has_snapshot(&l->open->producers, s->base);
 
     /* No reader asks for a segment below the log start. */
     bool released = s != log_active(l) && s[1].base <= l->start && log_release_state(l);
@@ -45,6 +45,8 @@ int log_set_aside(struct log *l, struct segment *s, int64_t now_ms, bool snapsho
 
     if (has_snapshot) producers_forget_snapshot(&l->open->producers, s->base);
     damage_remove_segment(l, s->base);
+    if (is_replaced) return 0;
+
     log_file_path(l, s->base, "", stem);
     int64_t due;
     if (__builtin_add_overflow(now_ms, l->config->file_delete_delay_ms, &due)) due = INT64_MAX;
@@ -63,7 +65,7 @@ int log_remove_segments(struct log *l, int from, int count, int64_t now_ms) {
 
     /* Outermost first, so that a crash leaves no gap. In a compacted log, nobody would notice one. */
     while (!err && done < count) {
-        err = log_set_aside(l, &o->segments[from ? o->count - 1 - done : done], now_ms, true);
+        err = log_set_aside(l, &o->segments[from ? o->count - 1 - done : done], now_ms, false);
         done += !err;
     }
 

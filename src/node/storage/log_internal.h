@@ -444,8 +444,9 @@ void log_cut_done(struct log *l); /* a recovery point below the cut is on disk *
 /* What the checkpoints say of its name is not about this log, until they are written again. */
 int log_begin_anew(struct log *l);
 int log_remove_segments(struct log *l, int from, int count, int64_t now_ms);
-/* Renames the segment's files to .deleted, to be deleted later; snapshot: the producers' at its base, too. */
-int log_set_aside(struct log *l, struct segment *s, int64_t now_ms, bool snapshot);
+/* Renames the segment's files and the producers' snapshot at its base to .deleted, to be deleted later.
+ * is_replaced: another segment gets its base. Then the snapshot stays, and the caller deletes the files. */
+int log_set_aside(struct log *l, struct segment *s, int64_t now_ms, bool is_replaced);
 
 /* aside.c; with the log's lock */
 struct aside_bytes {

@@ -7,8 +7,9 @@
  *   2. old → .deleted       each old segment's files. From here on there is a .swap: it is finished
  *   3. .swap → no suffix    the .log first: a start deletes whatever is in the range of a .log.swap
  *
- * Readers that hold an old file keep it; it is deleted after file.delete.delay.ms. But the first .log.deleted
- * goes at once: it has the new segment's base, and would excuse its absence after a power cut (checksums.h).
+ * Readers that hold an old file keep it; it is deleted after file.delete.delay.ms. But the first old segment
+ * goes at once, because it has the new one's base. Its .log.deleted would excuse the new one's absence after
+ * a power cut (checksums.h), and a later deletion by name could hit what retention has made of the new one.
  * The producers' snapshots at the old bases are removed, except the one at the new segment's base. */
 #include <stdio.h>
 #include <string.h>
@@ -77,7 +78,7 @@ static int swap(struct cleaning *c, int at, int count, struct segment *s, int64_
     if (!err) err = keep_time(l, s, mtime_ms);
     if (!err) err = rename_all(l, s, ".cleaned", ".swap");
     for (int i = 0; i < count && !err; i++)
-        err = log_set_aside(l, &o->segments[at + i], c->options->now_ms, i > 0);
+        err = log_set_aside(l, &o->segments[at + i], c->options->now_ms, i == 0);
     if (!err) err = rename_all(l, s, ".swap", "");
     if (err) return err;
     for (int i = 0; i < count; i++) {
@@ -137,11 +138,20 @@ static int end_earlier_swap(struct log *l, const char *dir) {
     return err ? err : save_checksums(l, from, to);
 }
 
+/* A file that stays is deleted by the next start. */
+static void delete_replaced(struct log *l, int64_t base) {
+    char path[LOG_PATH], suffix[32];
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+        snprintf(suffix, sizeof suffix, "%s.deleted", kinds[i]);
+        log_file_path(l, base, suffix, path);
+        fs_unlink(log_fs(l), path);
+    }
+}
+
 int clean_swap(struct cleaning *c, int first, int count, struct segment *s, int64_t purged_end) {
     struct log *l = c->log;
-    char dir[LOG_PATH], replaced[LOG_PATH];
+    char dir[LOG_PATH];
     log_path(l, dir);
-    log_file_path(l, s->base, ".log.deleted", replaced);
     int err = end_earlier_swap(l, dir);
     if (err) {
         clean_segment_drop(c, s);
@@ -158,8 +168,8 @@ int clean_swap(struct cleaning *c, int first, int count, struct segment *s, int6
     if (at < 0)
         clean_segment_drop(c, s);
     else if (err)
-        segment_free(s);                      /* its files are for the next start */
-    if (!err) fs_unlink(log_fs(l), replaced); /* if that fails, it goes with the others */
+        segment_free(s); /* its files are for the next start */
+    if (!err) delete_replaced(l, c->sources[first].base);
     if (!err) err = fs_sync_dir(log_fs(l), dir);
 
     bool is_settled = !err || at < 0;

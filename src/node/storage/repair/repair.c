@@ -76,7 +76,9 @@ struct repair {
     bool has_records;      /* not only empty batches */
     bool has_copy;         /* something is from another replica, if only a gap */
     VEC(struct lost_range) lost;
-    bool lacks_markers; /* those of a hole could not be found out: nothing may be written */
+    bool restores_offset; /* the piece is the range's own batch, with the base offset that the sums know */
+    bool is_in_repair;    /* the segment that got the piece waits for segment_end_repair */
+    bool lacks_markers;   /* those of a hole could not be found out: nothing may be written */
 };
 
 int64_t repair_from(const struct repair *r) { return r->range.from; }
@@ -392,7 +394,8 @@ static void correct_own_offset(struct repair *r) {
 
     batch_set_base_offset(r->own, offset);
     struct repair_copy own = {.bytes = r->own, .len = r->range.size, .high_watermark = INT64_MAX};
-    if (take_batches(r, &own, true) == REPAIR_USEFUL) r->next = r->range.to; /* the rest is a gap */
+    r->restores_offset = take_batches(r, &own, true) == REPAIR_USEFUL;
+    if (r->restores_offset) r->next = r->range.to; /* the rest is a gap */
 }
 
 static void try_own_bytes(struct repair *r) {
@@ -679,6 +682,20 @@ static void note_foreign_cleaning(const struct repair *r) {
     l->may_lack_markers |= has_transactions(r);
 }
 
+/* The sums are the only evidence of a wrong offset within a gap, so they must outlive a crash before its
+ * correction is on the disk. They describe the corrected bytes, and can stay. */
+static int prepare_checksums(struct repair *r, struct segment *s) {
+    struct log *l = r->log;
+    bool keeps_sums = r->restores_offset && fits_in_place(r);
+    r->is_in_repair = s->in_repair || !keeps_sums;
+    if (!keeps_sums) return segment_begin_repair(l, s, &r->range);
+
+    /* But they must not vouch for a time index that was built without the batch. */
+    bool has_its_time = s->max_timestamp != NOT_KNOWN && s->max_timestamp >= r->max_timestamp;
+    int err = has_its_time ? 0 : segment_drop_index(l, s);
+    return err ? err : checksums_save_durably(l);
+}
+
 static int write_piece(struct repair *r, int64_t now_ms) {
     struct log *l = r->log;
     int index = find_range(r);
@@ -690,7 +707,7 @@ static int write_piece(struct repair *r, int64_t now_ms) {
     if (!err && repair_loses_uncommitted(r)) err = damage_make_incomplete(l, r->range.segment);
     if (err) return err;
 
-    /* segment_begin_repair saves what these two change. Of bytes that are missing, nobody knows the size. */
+    /* prepare_checksums saves what these two change. Of bytes that are missing, nobody knows the size. */
     bool may_differ = r->batches.len + bytes_left(r) != r->range.size || !r->range.size;
     if (r->compacted && r->has_copy && may_differ) note_foreign_cleaning(r);
     if (r->has_records) mark_as_dirty(l, r->first);
@@ -702,7 +719,7 @@ static int write_piece(struct repair *r, int64_t now_ms) {
     if (err) return err;
 
     struct segment *s = log_floor(l, r->range.segment);
-    if ((err = leave_journal(l, s)) || (err = segment_begin_repair(l, s, &r->range))) return err;
+    if ((err = leave_journal(l, s)) || (err = prepare_checksums(r, s))) return err;
     if (fits_in_place(r)) return overwrite(r, index, s);
 
     /* Appends must not go to a file whose size is about to change. Without a record it cannot be rolled. */
@@ -745,7 +762,7 @@ int repair_apply(struct repair *r, int64_t now_ms, const char *source) {
     if (!err) log_check(l);
     log_unlock(l);
     if (!err) err = sync_piece(r);
-    if (!err) err = segment_end_repair(l, r->segment);
+    if (!err && r->is_in_repair) err = segment_end_repair(l, r->segment);
 
     log_lock(l);
     if (!err && !l->deleted) err = damage_save(l);

@@ -437,6 +437,56 @@ static void a_single_copy_corrects_a_base_offset_in_a_gap(void **state) {
     free(truth);
 }
 
+/* Returns whether the repair had that many operations of the disk. */
+static bool crash_in_correction(size_t position, bool rebuilds_index, int operation, enum sim_fault fault) {
+    struct listing older;
+    struct truth *truth = xcalloc(1, sizeof *truth);
+    struct copy *c = used_copy(true, &older);
+    for (int i = 0; i < QUESTIONS; i++) assert_int_equal(ask(c, i, truth->answers[i]), 0);
+    copy_stop(c, STOP_CLEAN);
+    sim_disk_flip(c->disk, copy_path(8, ".log"), position + 7, 0);
+    if (rebuilds_index) sim_disk_remove(c->disk, copy_path(8, ".timeindex"));
+
+    char answer[TEXT];
+    copy_start(c);
+    for (int i = 0; i < QUESTIONS; i++) ask(c, i, answer);
+    assert_int_equal(log_verify_from(c->l, 0), 0);
+    struct repair *r = repair_begin(c->l, 0);
+    assert_non_null(r);
+
+    sim_disk_fault_at(c->disk, operation, fault);
+    repair_apply(r, COPY_NOW, "a test");
+    repair_end(r);
+    bool faulted = sim_disk_faulted(c->disk);
+    sim_disk_fault_at(c->disk, 0, SIM_NONE);
+    copy_stop(c, STOP_KILL);
+    if (faulted) sim_disk_restart(c->disk);
+
+    copy_start(c);
+    assert_int_equal(ask_all(c, truth, 0, "a crash in the correction"), 0);
+    assert_string_equal(copy_losses(c), "");
+    free_listing(&older);
+    copy_destroy(c);
+    free(truth);
+    return faulted;
+}
+
+/* Only the sums show that the first batch's offset is wrong. The last batch has the largest timestamp. */
+static void a_crash_in_the_correction_of_a_base_offset_forgets_nothing(void **state) {
+    struct listing older;
+    struct copy *c = used_copy(true, &older);
+    size_t size, last = 0;
+    const uint8_t *bytes = sim_disk_bytes(c->disk, copy_path(8, ".log"), &size);
+    for (size_t at = 0; at < size; at += (size_t)batch_peek(bytes + at, size - at)) last = at;
+    free_listing(&older);
+    copy_destroy(c);
+
+    for (enum sim_fault fault = SIM_KILL; fault <= SIM_POWER_CUT; fault++) {
+        for (int n = 1; crash_in_correction(0, false, n, fault); n++) continue;
+        for (int n = 1; crash_in_correction(last, true, n, fault); n++) continue;
+    }
+}
+
 /* ---- a missing segment ---- */
 
 /* The segment's indexes are gone too. Rebuilding them saves the checksums, with the size of the stand-in. */
@@ -483,6 +533,23 @@ static void a_segment_is_missed_right_after_its_cleaning(void **state) {
         assert_true(log_needs_repair(c->l));
         copy_destroy(c);
     }
+}
+
+/* After a power cut, only the .log.deleted shows that retention has taken the segment. */
+static void a_cleaning_does_not_delete_what_retention_leaves(void **state) {
+    struct copy *c = copy_create(SEGMENT);
+    c->config.cleanup_compact = c->config.cleanup_delete = true;
+    c->config.min_cleanable_dirty_ratio = 0;
+    for (int step = 0; step < 3 * SEGMENT; step++) append_step(c, step);
+    clean_once(c);
+    assert_false(copy_has_file(c, copy_path(0, ".index.deleted")));
+
+    int64_t delay_ms = c->config.file_delete_delay_ms;
+    c->config.retention_bytes = 0;
+    assert_true(log_retain(c->l, COPY_NOW + delay_ms / 2) > 0);
+    logdir_tick(c->d, COPY_NOW + delay_ms + 1000, 0);
+    assert_true(copy_has_file(c, copy_path(0, ".log.deleted")));
+    copy_destroy(c);
 }
 
 /* ---- files that somebody puts into the folder while the node runs ---- */
@@ -759,7 +826,9 @@ int main(void) {
         cmocka_unit_test(no_file_changes_the_answers_of_a_compacted_log),
         cmocka_unit_test(no_index_changes_the_answers_when_the_checksums_are_lost),
         cmocka_unit_test(a_single_copy_corrects_a_base_offset_in_a_gap),
+        cmocka_unit_test(a_crash_in_the_correction_of_a_base_offset_forgets_nothing),
         cmocka_unit_test(a_restart_forgets_no_missing_segment),
+        cmocka_unit_test(a_cleaning_does_not_delete_what_retention_leaves),
         cmocka_unit_test(a_segment_is_missed_right_after_its_cleaning),
         cmocka_unit_test(a_segment_from_before_its_cleaning_is_noticed),
         cmocka_unit_test(a_new_segment_inherits_nothing_from_files_of_its_name),
