@@ -50,7 +50,8 @@ struct producer {
     struct flight flights[WINDOW];
     int n, window;
     bool lost_order;
-    int refusals; /* "out of order" responses in a row */
+    bool has_left_requests; /* with this id, on a connection that it has closed without their answers */
+    int refusals;           /* "out of order" responses in a row */
 };
 
 static bool idempotent(const struct producer *p) { return p->c->number % 2; }
@@ -125,6 +126,7 @@ static void pop(struct producer *p) {
 static bool be_another(struct producer *p) {
     struct client_history *h = &p->c->cluster->history;
     if (!sim_client_producer_id(p->c, &p->id)) return false;
+    p->has_left_requests = false;
     p->first_written = -1;
     p->next_sequence = 0;
     for (int i = 0; i < p->n; i++) {
@@ -140,6 +142,7 @@ static void start_over(struct producer *p, struct client_connection *k) {
     LOG_INFO("sim", "again from record %u on: %s", p->flights[0].first,
              client_connection_is_open(k) ? "the answer" : k->why);
     client_connection_close(k);
+    p->has_left_requests = true;
     for (int i = 0; i < p->n; i++) p->flights[i].sent = false;
     sim_client_forget(p->c, p->partition);
     sim_client_pause(p->c, PAUSE_MS);
@@ -149,6 +152,12 @@ static void start_over(struct producer *p, struct client_connection *k) {
 static bool has_asked_former_leader(const struct producer *p) {
     const struct partition *now = cluster_partition(p->c->site, CLUSTER_TOPIC, p->partition);
     return now && now->leader_epoch > p->c->epochs[p->partition];
+}
+
+/* A request of a closed connection may arrive seconds later. If its records are only in the store by then, a
+ * linked cluster cannot tell it from another producer's, and the manual has it end the epoch (R-409). */
+static bool may_be_contested(const struct producer *p) {
+    return idempotent(p) && p->has_left_requests && p->c->cluster->linked && p->c->cluster->tiered.store;
 }
 
 /* Handles the response for the first batch in flight. false: send it again. */
@@ -163,6 +172,10 @@ static bool handle_response(struct producer *p, int16_t code, int64_t offset) {
         if (has_asked_former_leader(p) || p->refusals++ < REFUSALS) return false;
     if (code == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && idempotent(p) && p->window > 1 &&
         f->starts != starts(p)) {
+        p->lost_order = true;
+        return false;
+    }
+    if (code == KERR_UNKNOWN_PRODUCER_ID && may_be_contested(p)) {
         p->lost_order = true;
         return false;
     }
@@ -230,6 +243,7 @@ static void move_on(struct producer *p) {
     if (!idempotent(p) || (c->cluster->linked->new_era && is_known(p) && sim_client_below(c, 2))) return;
 
     while (!sim_client_producer_id(c, &p->id)) continue;
+    p->has_left_requests = false;
     p->first_written = -1;
     p->next_sequence = 0;
 }
