@@ -5,7 +5,7 @@ Each case starts new clusters, plays a random history on one (history.py), copie
 import contextlib
 import re
 
-from lib import wire
+from lib import lake, wire
 from lib.broker import ottla_binary
 from lib.case import run
 from sweeps.copies import by_backup, by_link, by_tiering
@@ -22,6 +22,7 @@ NEWER_COMMANDS = {COMPARE, DRILL, RESUME}
 @contextlib.contextmanager
 def prepare(_):
     """An earlier release can be swept too, without the commands that it lacks."""
+    lake.install()  # on a new machine that takes longer than a case waits for a service
     commands = set()
     for command in sorted(NEWER_COMMANDS):
         noun, verb = command.split()
