@@ -141,8 +141,8 @@ static bool be_another(struct producer *p) {
 static void start_over(struct producer *p, struct client_connection *k) {
     LOG_INFO("sim", "again from record %u on: %s", p->flights[0].first,
              client_connection_is_open(k) ? "the answer" : k->why);
+    p->has_left_requests |= !client_connection_is_open(k) || k->pending_n;
     client_connection_close(k);
-    p->has_left_requests = true;
     for (int i = 0; i < p->n; i++) p->flights[i].sent = false;
     sim_client_forget(p->c, p->partition);
     sim_client_pause(p->c, PAUSE_MS);
@@ -155,9 +155,12 @@ static bool has_asked_former_leader(const struct producer *p) {
 }
 
 /* A request of a closed connection may arrive seconds later. If its records are only in the store by then, a
- * linked cluster cannot tell it from another producer's, and the manual has it end the epoch (R-409). */
+ * linked cluster cannot tell it from another producer's, and the manual has it end the epoch (R-409). That
+ * excuses the refusal of a new batch, but not that of a repeated one. */
 static bool may_be_contested(const struct producer *p) {
-    return idempotent(p) && p->has_left_requests && p->c->cluster->linked && p->c->cluster->tiered.store;
+    const struct cluster *cluster = p->c->cluster;
+    bool is_new = cluster->history.records.at[p->flights[0].first].times == 1;
+    return idempotent(p) && is_new && p->has_left_requests && cluster->linked && cluster->tiered.store;
 }
 
 /* Handles the response for the first batch in flight. false: send it again. */
