@@ -485,16 +485,49 @@ static void note_repaired(struct repair *r, int index, struct segment *s, uint32
     if (r->has_records) atomic_fetch_add(&l->dir->bytes_repaired, (int64_t)r->batches.len);
 }
 
+/* A time index that was built without the batch may send a look-up past it. */
+static bool is_in_time_index(struct log *l, struct segment *s, const uint8_t *batch) {
+    int64_t time = batch_max_timestamp(batch), last = batch_last_offset(batch);
+    struct index_entry entry;
+    int found = index_floor(&s->files->times, BY_TIMESTAMP, time, &entry, NULL);
+    if (found < 0 || (found && s->base + entry.offset > last)) return false;
+
+    int err;
+    int64_t largest = segment_max_timestamp(l, s, &err);
+    if (err || largest < time) return false;
+    return largest > time || s->base + s->max_timestamp_offset <= last;
+}
+
+/* An index that cannot be read does not fit. Only a batch that is younger than those before it matters. */
+static bool fits_time_index(const struct repair *r, struct segment *s) {
+    if (segment_load_index(r->log, s) || segment_times(r->log, s)) return false;
+
+    const uint8_t *bytes = (const uint8_t *)r->batches.s;
+    int64_t largest = NO_TIMESTAMP;
+    for (size_t at = 0; at < r->batches.len; at += (size_t)batch_peek(bytes + at, r->batches.len - at)) {
+        if (batch_max_timestamp(bytes + at) <= largest) continue;
+        if (!is_in_time_index(r->log, s, bytes + at)) return false;
+        largest = batch_max_timestamp(bytes + at);
+    }
+    return true;
+}
+
+/* Before the piece is written, and for good: no power cut may keep both. */
+static int drop_outdated_index(const struct repair *r, struct segment *s) {
+    if (r->max_timestamp < 0 || fits_time_index(r, s)) return 0;
+
+    char dir[LOG_PATH];
+    log_path(r->log, dir);
+    int err = segment_drop_index(r->log, s);
+    return err ? err : fs_sync_dir(log_fs(r->log), dir);
+}
+
 static int overwrite(struct repair *r, int index, struct segment *s) {
     struct log *l = r->log;
     int err = segment_open(l, s, true);
     if (!err) err = file_pwrite(s->files->data, r->batches.s, r->batches.len, r->range.position);
-    if (err) return err;
-    note_repaired(r, index, s, r->range.position, bytes_left(r), 0);
-
-    /* The time index may have been built without these batches. */
-    int64_t indexed = segment_max_timestamp(l, s, &err);
-    return err || r->max_timestamp <= indexed ? err : segment_drop_index(l, s);
+    if (!err) note_repaired(r, index, s, r->range.position, bytes_left(r), 0);
+    return err;
 }
 
 /* An empty segment after s, which begins with the piece. */
@@ -690,16 +723,13 @@ static int prepare_checksums(struct repair *r, struct segment *s) {
     r->is_in_repair = s->in_repair || !keeps_sums;
     if (!keeps_sums) return segment_begin_repair(l, s, &r->range);
 
-    /* But they must not vouch for a time index that was built without the batch. */
-    bool has_its_time = s->max_timestamp != NOT_KNOWN && s->max_timestamp >= r->max_timestamp;
-    int err = has_its_time ? 0 : segment_drop_index(l, s);
+    int err = log_flush_index(l, s);
     return err ? err : checksums_save_durably(l);
 }
 
 static int write_piece(struct repair *r, int64_t now_ms) {
     struct log *l = r->log;
-    int index = find_range(r);
-    if (index < 0 || log_floor(l, r->range.segment)->is_changing) return OE_AGAIN;
+    if (find_range(r) < 0 || log_floor(l, r->range.segment)->is_changing) return OE_AGAIN;
     int err = logdir_begin_changes(l->dir);
     if (!err && r->corrections.n) err = correct_epochs(r);
 
@@ -719,6 +749,10 @@ static int write_piece(struct repair *r, int64_t now_ms) {
     if (err) return err;
 
     struct segment *s = log_floor(l, r->range.segment);
+    if (fits_in_place(r) && (err = drop_outdated_index(r, s))) return err;
+    int index = find_range(r); /* rebuilding an index may have found more damage */
+    if (index < 0) return OE_AGAIN;
+
     if ((err = leave_journal(l, s)) || (err = prepare_checksums(r, s))) return err;
     if (fits_in_place(r)) return overwrite(r, index, s);
 

@@ -57,6 +57,16 @@ void copy_append(struct copy *c, int32_t epoch, int batches) {
     log_set_high_watermark(c->l, log_end_offset(c->l));
 }
 
+void copy_append_batch(struct copy *c, const uint8_t *bytes, size_t len) {
+    struct log_append_result result;
+    struct log_append_args a = {.leader_epoch = 4, .origin = APPEND_REPLICATION, .now_ms = COPY_NOW};
+    a.bytes = (uint8_t *)bytes;
+    a.len = len;
+    assert_int_equal(log_append_follower(c->l, &a, &result), 0);
+    assert_int_equal(log_write_queue(c->l, COPY_NOW), 0);
+    log_set_high_watermark(c->l, log_end_offset(c->l));
+}
+
 void copy_stop(struct copy *c, enum stop how) {
     if (how == STOP_POWER_CUT) {
         assert_int_equal(fs_sync_all(sim_disk_fs(c->disk), "/d"), 0);

@@ -29,6 +29,8 @@ struct copy *copy_create(int batches_per_segment);
 void copy_destroy(struct copy *c);
 /* Appends batches of one record each, and commits them. */
 void copy_append(struct copy *c, int32_t epoch, int batches);
+/* Appends the batch as a follower does, and commits it. */
+void copy_append_batch(struct copy *c, const uint8_t *bytes, size_t len);
 /* Before a power cut everything reaches the disk, but the recovery point stays where it is. */
 void copy_stop(struct copy *c, enum stop how);
 /* Opens the directory and the log. */
