@@ -156,11 +156,11 @@ static bool has_asked_former_leader(const struct producer *p) {
 
 /* A request of a closed connection may arrive seconds later. If its records are only in the store by then, a
  * linked cluster cannot tell it from another producer's, and the manual has it end the epoch (R-409). That
- * excuses the refusal of a new batch, but not that of a repeated one. */
+ * excuses the refusal of the next batch, but not that of one which a reader has found in the log. */
 static bool may_be_contested(const struct producer *p) {
     const struct cluster *cluster = p->c->cluster;
-    bool is_new = cluster->history.records.at[p->flights[0].first].times == 1;
-    return idempotent(p) && is_new && p->has_left_requests && cluster->linked && cluster->tiered.store;
+    bool is_unread = cluster->history.records.at[p->flights[0].first].seen < 0;
+    return idempotent(p) && is_unread && p->has_left_requests && cluster->linked && cluster->tiered.store;
 }
 
 /* Handles the response for the first batch in flight. false: send it again. */
