@@ -176,10 +176,12 @@ final class Node {
         running.add(this);
         CurrentCase.noteNode();
 
-        Path folder = Files.createDirectories(CurrentCase.folder()), file = folder.resolve("node" + id + ".properties");
+        // JVMs that share a class share its folder too, so the node reads a file of its own. The copy is for people.
+        Path folder = Files.createDirectories(CurrentCase.folder()), file = Files.createTempFile("node" + id + "-", ".properties");
         try (var out = Files.newOutputStream(file)) {
             settings.store(out, null);
         }
+        Files.write(folder.resolve("node" + id + ".properties"), Files.readAllBytes(file));
 
         if (SERVER.equals("kafka")) {
             settings.put(REAL_KAFKA, "true");
