@@ -173,6 +173,12 @@ static int count_expendable(struct retention *r) {
     return n;
 }
 
+/* The segment s is about to be the first. If the checksums on the disk did not know it, its loss would look
+ * like retention (checksums.h). Mostly a flush has told them, and nobody waits here. */
+static int announce_first_segment(struct log *l, const struct segment *s) {
+    return l->replicated && s->base >= l->recovery_point ? checksums_save_durably(l) : 0;
+}
+
 static int retain(struct log *l, enum reason reason, int64_t now_ms) {
     struct retention r = {l, reason, now_ms, l->size - l->config->retention_bytes, 0};
     int n = count_expendable(&r), err = r.err;
@@ -182,6 +188,7 @@ static int retain(struct log *l, enum reason reason, int64_t now_ms) {
     if ((err = log_begin_changes(l))) return err;
     if (n == l->open->count && (err = log_roll_at(l, l->open->next_offset, now_ms))) return err;
     ASSERT(n < l->open->count && l->open->segments[n].base <= l->high_watermark);
+    if ((err = announce_first_segment(l, &l->open->segments[n]))) return err;
     if (reason != BELOW_START) move_start(l, l->open->segments[n].base);
     err = log_remove_segments(l, 0, n, now_ms);
     if (err) return err;
@@ -396,8 +403,8 @@ static int truncate_fully(struct log *l, int64_t start, int64_t now_ms) {
     o->unflushed_since = INT64_MAX;
     /* A segment's name says where the log begins, which nothing else does before the next checkpoint; and a
      * follower tells the leader at once that it has everything before that. */
-    if ((err = log_prepare(l, now_ms)) || (err = log_persist(l, false)) || l->config->flush_messages != 1)
-        return err;
+    if ((err = log_prepare(l, now_ms)) || (err = log_persist(l, false))) return err;
+    if ((err = checksums_save_durably(l)) || l->config->flush_messages != 1) return err;
     err = fs_sync_dir(log_fs(l), dir);
     return err ? err : fs_sync_dir(log_fs(l), logdir_path(l->dir));
 }

@@ -167,7 +167,7 @@ static int run_flush(struct log *l, int64_t now_ms) {
     journal_end_bypass(l);
     if (err) {
         o->unflushed_since = unflushed;
-        o->rolled = rolled;
+        o->rolled |= rolled;
         o->dir_unsynced |= w.dir;
     } else {
         if (w.target > l->end) w.target = l->end; /* truncated meanwhile */

@@ -277,6 +277,7 @@ static int skip_to_local_start(struct log *l, const struct lineage *lineage, con
     if (!err) err = log_prepare(l, now_ms);
     if (!err) err = log_persist(l, true);
     o->producers.extra = -1; /* the one that was just written stays */
+    if (!err) err = checksums_save_durably(l);
     return err ? err : fs_sync_dir(log_fs(l), dir);
 }
 

@@ -339,7 +339,9 @@ int checksums_save_durably(struct log *l) {
     if (err || !l->on_disk || l->checksums_synced == l->checksums_written) return err;
 
     identity_checksums_path(l, path);
+    bool released = log_release_state(l);
     err = sync_file(log_fs(l), path);
+    log_retake_state(l, released);
     if (err) return err;
 
     l->tagged_below = 0;

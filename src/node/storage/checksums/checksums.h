@@ -3,14 +3,15 @@
  * epochs, the log start and the clean point. The file is .ottla-checksums-<topic id> (checksum_file.h).
  *
  * They are saved when the log's structure changes, and with each producer snapshot, never for each batch.
- * What lies beyond them is derived from the batches again. A flush makes them durable, with four exceptions:
+ * What lies beyond them is derived from the batches again. A flush makes them durable, with five exceptions:
  *
  *   1. Before bytes that they describe are cut or repaired, the file durably stops describing them.
  *   2. Before a cleaned segment replaces old ones, the file durably describes both outcomes.
  *   3. Before a batch leaves offsets out, the file durably says that such batches may follow.
  *   4. Before an epoch that has had a tag gets batches under another one, the file durably has the new tag.
+ *   5. When a replicated log gets another first segment, the file durably describes that segment.
  *
- * Retention does not wait: the .log.deleted stays until the file is durable, and explains the absence.
+ * Otherwise retention does not wait: until the file is durable, a .log.deleted explains the absence.
  *
  * The file counts only if it has the directory's lineage (manifest.h), and is as new as the manifest and the
  * write marks say. Otherwise the log's files are *adopted*: they are believed as Apache Kafka would believe

@@ -340,32 +340,19 @@ static int read_checksums(struct log *l, struct checksum_file *checksums) {
     return 0;
 }
 
-/* The base of the last segment that the log has had before its first one; -1: none is known. The checksums
- * that a power cut has left may be older than that segment, so its indexes are asked too. */
-static int64_t find_base_before_first(const struct log *l, const struct names *all,
-                                      const struct checksum_file *checksums) {
-    int64_t first = l->open->segments[0].base, base = -1;
-    if (!checksums->lineage) return -1;
-
-    for (int i = 0; i < checksums->segments.n && checksums->segments.at[i].base < first; i++)
-        base = checksums->segments.at[i].base;
-    for (int i = 0; i < all->n; i++) {
-        const struct name *n = &all->at[i];
-        if (n->kind != SNAPSHOT && base < n->base && n->base < first) base = n->base;
-    }
-    return base;
-}
-
 /* After a power cut, the checksums do not miss a segment that was not flushed. But if it was the first, the
  * log would seem to start later. Retention would have left its .log.deleted (checksums.h). */
-static void check_first_segment(struct log *l, const struct names *all,
-                                const struct checksum_file *checksums) {
+static void check_first_segment(struct log *l, const struct checksum_file *checksums,
+                                const struct segment_bases *deleted) {
     if (!l->open->count || l->open->segments[0].base <= l->start) return;
 
-    int64_t first = l->open->segments[0].base, base = find_base_before_first(l, all, checksums);
-    if (base < 0) return;
-    for (int i = 0; i < all->deleted.n; i++)
-        if (base <= all->deleted.at[i] && all->deleted.at[i] < first) return;
+    int64_t first = l->open->segments[0].base;
+    int earlier = lower_bound(i, checksums->segments.n, checksums->segments.at[i].base < first);
+    if (!earlier) return;
+
+    int64_t base = checksums->segments.at[earlier - 1].base;
+    for (int i = 0; i < deleted->n; i++)
+        if (base <= deleted->at[i] && deleted->at[i] < first) return;
 
     /* The power cut itself may have taken it, and a log without other replicas has nobody to wait for. */
     if (l->replicated)
@@ -394,7 +381,7 @@ int recover_files(struct log *l, struct found_files *found) {
     if (!err) err = settle_leftovers(l, &all, &found->checksums);
     if (!err) err = add_segments(l, &all, &found->checksums);
     if (!err) err = checksums_match_segments(l, &found->checksums, &all.deleted);
-    if (!err) check_first_segment(l, &all, &found->checksums);
+    if (!err) check_first_segment(l, &found->checksums, &all.deleted);
     if (!err) err = match_indexes(l, &all, &found->checksums);
 
     found->incomplete = all.incomplete;

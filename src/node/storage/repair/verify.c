@@ -30,7 +30,6 @@ void verifier_start(struct verifier *v, struct file *file, const struct verify_l
     ASSERT(position <= limits->size && next >= limits->base);
     *v = (struct verifier){
         .limits = *limits, .file = file_ref(file), .position = position, .next = next, .epoch_agreed = true};
-    v->last_epoch = limits->epochs && next > 0 ? epochs_for_offset(limits->epochs, next - 1) : -1;
     v->window_cap =
         (uint32_t)least(WINDOW, limits->size - (limits->sums && limits->sums->ranges ? 0 : position));
     v->window = xmalloc(v->window_cap + 1);
@@ -350,7 +349,6 @@ static int find_later_epoch(const struct verifier *v, const struct candidate *c,
     limits.epochs = NULL;
     verifier_start(&ahead, v->file, &limits, c->position + c->size, c->last + 1);
     ahead.tolerant = v->tolerant;
-    ahead.last_epoch = batch_leader_epoch(c->head);
     while ((step = verifier_next(&ahead, &found)) == VERIFY_DAMAGE) continue;
 
     *epoch = step == VERIFY_END && limits.has_next_epoch ? limits.next_epoch : -1;
@@ -409,6 +407,91 @@ static int is_intact(struct verifier *v, const struct candidate *c, uint32_t *re
     if (whole > 0 && placement == PLACED_UNKNOWN && c->first > v->next)
         whole = c->legacy ? precedes_successor(v, c) : fits_after_gap(v, c, resume);
     return whole > 0 ? has_credible_epoch(v, c) : whole;
+}
+
+/* ---- a batch that claims to reach beyond the file's end ---- */
+
+/* Reads the lengths of records, and nothing at or after `limit`. */
+struct record_walk {
+    struct verifier *v;
+    int64_t at, limit; /* positions */
+    int err;
+};
+
+/* At the limit, or after an error, the walk ends there. A varint that is too long gives INT64_MIN. */
+static int64_t walk_varint(struct record_walk *w) {
+    const uint8_t *bytes;
+    int64_t value = INT64_MIN, wanted = least(VARLONG_MAX, w->limit - w->at);
+    int64_t have = wanted > 0 ? view(w->v, (uint32_t)w->at, (uint32_t)wanted, &bytes) : 0;
+    if (have < 0) w->err = (int)have;
+
+    int used = have > 0 ? get_varlong(bytes, bytes + wanted, &value) : 0;
+    bool has_ended = have <= 0 || (!used && wanted < VARLONG_MAX);
+    w->at = has_ended ? w->limit + 1 : w->at + used;
+    return value;
+}
+
+static bool walk_has_ended(const struct record_walk *w) { return w->at > w->limit; }
+
+/* Passes a key, a value or a part of a header. False: it does not fit into its record, which ends at `end`. */
+static bool walk_field(struct record_walk *w, int64_t end) {
+    int64_t length = walk_varint(w);
+    if (walk_has_ended(w) || length == -1) return true;
+    if (length < 0 || length > end - w->at) return false;
+    w->at += length;
+    return true;
+}
+
+/* Passes a record. False: its lengths contradict each other, or the batch's, which ends at `batch_end`. */
+static bool walk_record(struct record_walk *w, int64_t batch_end, bool is_last) {
+    int64_t length = walk_varint(w);
+    if (walk_has_ended(w)) return true;
+    if (length <= 0 || length > batch_end - w->at) return false;
+
+    int64_t end = w->at + length;
+    if (is_last && end > w->v->limits.size && end != batch_end) return false;
+    w->at++;        /* the attributes */
+    walk_varint(w); /* the timestamp */
+    walk_varint(w); /* the offset */
+    for (int i = 0; i < 2; i++)
+        if (!walk_field(w, end)) return false;
+
+    for (int64_t headers = walk_varint(w); headers > 0 && !walk_has_ended(w); headers--)
+        for (int i = 0; i < 2; i++)
+            if (!walk_field(w, end)) return false;
+    return walk_has_ended(w) || w->at == end;
+}
+
+/* The position after the records whose lengths fit together. limit + 1: they reach beyond it. */
+static int64_t find_end_by_records(struct verifier *v, const uint8_t *head, uint32_t limit) {
+    struct record_walk w = {.v = v, .at = v->position + BATCH_HEADER, .limit = limit};
+    int64_t end = w.at, batch_end = v->position + batch_peek(head, BATCH_HEADER);
+    for (int32_t left = batch_count(head); left > 0 && !walk_has_ended(&w); left--) {
+        if (!walk_record(&w, batch_end, left == 1)) break;
+        end = least(w.at, w.limit + 1);
+    }
+    return w.err ? w.err : end;
+}
+
+/* The first position up to which the bytes have the batch's CRC; 0: there is none. */
+static int64_t find_end_by_crc(struct verifier *v, const uint8_t *head, uint32_t limit) {
+    uint32_t crc = crc32c(0, head + BATCH_AT_ATTRIBUTES, BATCH_HEADER - BATCH_AT_ATTRIBUTES);
+    for (uint32_t at = v->position + BATCH_HEADER; at < limit; at++) {
+        const uint8_t *byte;
+        int64_t have = view(v, at, 1, &byte);
+        if (have < 0) return have;
+
+        crc = crc32c(crc, byte, 1);
+        if (crc == get_u32(head + BATCH_AT_CRC)) return at + 1;
+    }
+    return 0;
+}
+
+/* A position before which all bytes belong to the batch at the verifier's position; 0: none is known; or an
+ * error. `head` is its header. The bytes from `limit` on may never have been written. */
+static int64_t find_own_end(struct verifier *v, const uint8_t *head, uint32_t limit) {
+    bool shows_records = batch_magic(head) == 2 && batch_compression(head) == COMPRESSION_NONE;
+    return shows_records ? find_end_by_records(v, head, limit) : find_end_by_crc(v, head, limit);
 }
 
 /* ---- after bad bytes ---- */
@@ -553,18 +636,6 @@ static int is_last_batch(struct verifier *v, const uint8_t *head, struct candida
     return c->first > v->next && (right || v->limits.end < INT64_MAX || offsets == batch_count(head));
 }
 
-/* The batch at the verifier's position, whose header is `head`, claims to reach beyond the file's end. Is its
- * length damaged, and c the next batch? Epochs never fall, so a lower one needs the CRC as a proof. But the
- * epoch in `head` may be damaged too, so it counts only together with that of the batch before. */
-static int follows_overlong_batch(struct verifier *v, const uint8_t *head, const struct candidate *c) {
-    if (c->first != batch_last_offset(head) + 1) return 0;
-    if (c->legacy || batch_leader_epoch(c->head) >= least(batch_leader_epoch(head), v->last_epoch)) return 1;
-
-    struct candidate before = {.position = v->position, .size = c->position - v->position};
-    memcpy(before.head, head, BATCH_HEADER);
-    return before.size >= BATCH_HEADER ? has_right_crc(v, &before) : 0;
-}
-
 /* A power cut has left bad bytes beyond what is known to be on the disk. A torn write shows as sectors of
  * zeros, or as a file that ends within a batch. Other bytes were written whole, and damaged later: perhaps
  * days ago, because the recovery point moves only when the log is flushed. */
@@ -578,14 +649,22 @@ static int find_continuation_after_rot(struct verifier *v, const struct candidat
 
     int64_t unwritten = find_unwritten(v, bad);
     if (unwritten < 0) return (int)unwritten;
+
+    /* If the file seems to end within the batch, its length may be damaged. But what looks like the next
+     * batch may also be the value of one of its records, so the search begins after those. */
+    bool is_overlong =
+        batch_base_offset(head) == v->next && batch_peek(head, BATCH_HEADER) > v->limits.size - v->position;
+    int64_t own_end = is_overlong ? find_own_end(v, head, (uint32_t)unwritten) : 0;
+    if (own_end < 0) return (int)own_end;
+    if (own_end > resume) resume = (uint32_t)own_end;
+
     int found = find_continuation(v, bad, (struct search){resume, (uint32_t)unwritten + 1, INT64_MAX}, c);
     if (found < 0) return found;
     if (!found) return unwritten == v->limits.size ? is_last_batch(v, head, c) : 0;
+    if (!is_overlong || own_end) return 1;
 
-    /* If the file ends within the batch, what was found may be the value of one of its records. */
-    bool unfinished =
-        batch_base_offset(head) == v->next && batch_peek(head, BATCH_HEADER) > v->limits.size - v->position;
-    return unfinished ? follows_overlong_batch(v, head, c) : 1;
+    /* Only the offset is left as a sign. The header has it twice. */
+    return c->first == batch_last_offset(head) + 1 || c->first == v->next + batch_count(head);
 }
 
 static int pass(struct verifier *v, struct stretch *s, uint32_t position, int64_t next,
@@ -639,7 +718,6 @@ int verifier_next(struct verifier *v, struct stretch *s) {
     if (!whole) return pass_bad_bytes(v, found ? &c : NULL, resume, s);
 
     v->contradicted |= crosses_range_border(v, &c);
-    v->last_epoch = c.legacy ? -1 : batch_leader_epoch(c.head);
     pass(v, s, c.position + c.size, c.last + 1, VERIFY_BATCH);
     s->from = c.first;
     s->head_size = (uint32_t)least(c.size, VERIFY_HEAD);

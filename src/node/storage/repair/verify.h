@@ -70,13 +70,12 @@ struct range_verdict {
 
 struct verifier {
     struct verify_limits limits;
-    struct file *file;  /* a reference of its own */
-    uint32_t position;  /* where the next step begins */
-    int64_t next;       /* the offset after what it has passed */
-    int32_t last_epoch; /* the epoch of the last intact batch before `position`; -1: not known */
-    bool tolerant;      /* blocks that cannot be read count as damaged, instead of being an error */
-    bool epoch_agreed;  /* the batch before had the epoch that was expected */
-    bool found_spike;   /* all that is wrong with this batch is that its epoch stands out */
+    struct file *file; /* a reference of its own */
+    uint32_t position; /* where the next step begins */
+    int64_t next;      /* the offset after what it has passed */
+    bool tolerant;     /* blocks that cannot be read count as damaged, instead of being an error */
+    bool epoch_agreed; /* the batch before had the epoch that was expected */
+    bool found_spike;  /* all that is wrong with this batch is that its epoch stands out */
     /* Whole batches differ from the sums in a way that no damaged offset explains: this is another file. */
     bool contradicted;
     struct range_verdict range;

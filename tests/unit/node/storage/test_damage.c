@@ -268,23 +268,41 @@ static void a_removed_first_segment_does_not_pass_for_retention(void **state) {
     copy_destroy(c);
 }
 
-/* The checksums on the disk were saved before the segment at 100 began. */
-static void a_removed_first_segment_is_missed_by_older_checksums(void **state) {
-    for (int removed = 0; removed <= 1; removed++) {
+/* The power fails before a flush. Then somebody may remove all files of the first segment. */
+static void assert_first_segment_is_missed(struct copy *c, int64_t base, bool is_removed) {
+    static const char *const suffixes[] = {".log", ".index", ".timeindex"};
+    assert_int_equal(fs_sync_dir(sim_disk_fs(c->disk), "/d/t-0"), 0);
+    sim_disk_remember(c->disk, "/d");
+    copy_stop(c, STOP_POWER_CUT);
+    sim_disk_go_back(c->disk, "/d", true);
+    for (size_t i = 0; is_removed && i < sizeof suffixes / sizeof *suffixes; i++)
+        sim_disk_remove(c->disk, copy_path(base, suffixes[i]));
+
+    copy_start(c);
+    assert_int_equal(log_lacks_files(c->l), is_removed);
+    copy_destroy(c);
+}
+
+static void a_removed_first_segment_is_missed_after_a_log_has_started_over(void **state) {
+    for (int is_removed = 0; is_removed <= 1; is_removed++) {
         struct copy *c = filled();
         assert_int_equal(logdir_checkpoint(c->d), 0);
         assert_int_equal(log_truncate_fully(c->l, 100, COPY_NOW), 0);
         copy_append(c, 5, BATCHES);
+        assert_first_segment_is_missed(c, 100, is_removed);
+    }
+}
 
-        assert_int_equal(fs_sync_dir(sim_disk_fs(c->disk), "/d/t-0"), 0);
-        sim_disk_remember(c->disk, "/d");
-        copy_stop(c, STOP_POWER_CUT);
-        sim_disk_go_back(c->disk, "/d", true);
-        if (removed) sim_disk_remove(c->disk, copy_path(100, ".log"));
-
-        copy_start(c);
-        assert_int_equal(log_lacks_files(c->l), removed);
-        copy_destroy(c);
+static void a_removed_first_segment_is_missed_after_retention(void **state) {
+    for (int is_removed = 0; is_removed <= 1; is_removed++) {
+        struct copy *c = copy_create(SEGMENT);
+        copy_append(c, 3, 5);
+        assert_int_equal(log_flush(c->l, COPY_NOW), 0);
+        assert_int_equal(logdir_checkpoint(c->d), 0);
+        copy_append(c, 3, BATCHES - 5);
+        c->config.retention_bytes = (BATCHES - SEGMENT) * BATCH_BYTES;
+        assert_int_equal(log_retain(c->l, COPY_NOW), 1);
+        assert_first_segment_is_missed(c, SEGMENT, is_removed);
     }
 }
 
@@ -429,15 +447,18 @@ static void an_epoch_that_the_next_segment_contradicts_is_not_believed(void **st
     copy_destroy(whole);
 }
 
-static void append_value(struct copy *c, int32_t epoch, const uint8_t *value, size_t size) {
+static void append_values(struct copy *c, int32_t epoch, const uint8_t *value, size_t size, int count,
+                          enum compression compression) {
     struct batch_options options = BATCH_OPTIONS_NONE;
+    options.compression = compression;
     options.base_offset = log_end_offset(c->l);
     options.leader_epoch = epoch;
 
     struct batch_builder b;
     struct log_append_args args = {.leader_epoch = epoch, .origin = APPEND_REPLICATION, .now_ms = COPY_NOW};
     batch_builder_init(&b, &options, 1 << 20);
-    assert_int_equal(batch_builder_add(&b, COPY_NOW + options.base_offset, "k", 1, value, size), 0);
+    for (int i = 0; i < count; i++)
+        assert_int_equal(batch_builder_add(&b, COPY_NOW + options.base_offset + i, "k", 1, value, size), 0);
     assert_int_equal(batch_builder_finish(&b, c->codec, &args.bytes, &args.len), 0);
 
     struct log_append_result result;
@@ -446,6 +467,10 @@ static void append_value(struct copy *c, int32_t epoch, const uint8_t *value, si
     assert_int_equal(log_write_queue(c->l, COPY_NOW), 0);
     log_unlock(c->l);
     batch_builder_free(&b);
+}
+
+static void append_value(struct copy *c, int32_t epoch, const uint8_t *value, size_t size) {
+    append_values(c, epoch, value, size, 1, COMPRESSION_NONE);
 }
 
 /* At offset 10 the batch is the last of its segment. */
@@ -502,6 +527,98 @@ static void a_value_in_a_segments_first_batch_is_no_successor(void **state) {
     assert_false(log_needs_repair(c->l));
     copy_destroy(c);
     copy_destroy(other);
+}
+
+/* Nothing in the header of the value's first batch contradicts the log. */
+static void a_value_with_the_next_offset_and_epoch_is_no_successor(void **state) {
+    struct copy *other = filled(), *c = copy_create(SEGMENT);
+    size_t size;
+    const uint8_t *batches = sim_disk_bytes(other->disk, copy_path(0, ".log"), &size);
+    copy_append(c, 3, 6);
+    append_value(c, 3, batches + 7 * BATCH_BYTES, 4 * BATCH_BYTES);
+    copy_stop(c, STOP_POWER_CUT);
+    copy_overwrite(c, 0, NULL, 0, 10 * BATCH_BYTES);
+
+    copy_start(c);
+    assert_string_equal(copy_read(c), "0-5");
+    assert_false(log_needs_repair(c->l));
+    copy_destroy(c);
+    copy_destroy(other);
+}
+
+/* The length reaches beyond the file's end, and any other byte after the header's first fields is wrong. */
+static void a_second_fault_does_not_make_an_overlong_batch_look_torn(void **state) {
+    for (int byte = BATCH_AT_CRC - 1; byte < BATCH_BYTES; byte++)
+        for (int bit = 0; bit < 8; bit++) {
+            struct copy *c = filled();
+            copy_stop(c, STOP_POWER_CUT);
+            flip(c, 44, 9, 2);
+            flip(c, 44, byte, bit);
+            copy_start(c);
+            assert_int_equal(log_end_offset(c->l), BATCHES);
+            copy_destroy(c);
+        }
+}
+
+/* The batch's values are batches with higher offsets. The batch after it may be damaged too. */
+static void the_batches_after_an_overlong_one_are_found(void **state) {
+    struct copy *other = filled();
+    size_t size;
+    const uint8_t *batches = sim_disk_bytes(other->disk, copy_path(20, ".log"), &size);
+
+    for (int variant = 0; variant < 8; variant++) {
+        int records = variant & 1 ? 3 : 1;
+        struct copy *c = copy_create(2 * SEGMENT);
+        copy_append(c, 3, 2);
+        append_values(c, 3, batches, 2 * BATCH_BYTES, records,
+                      variant & 2 ? COMPRESSION_LZ4 : COMPRESSION_NONE);
+        size_t successor = (size_t)log_size(c->l);
+        copy_append(c, 3, 5);
+        copy_stop(c, STOP_POWER_CUT);
+        flip(c, 2, 9, 2);
+        if (variant & 4) sim_disk_flip(c->disk, copy_path(0, ".log"), successor + 100, 0);
+
+        copy_start(c);
+        assert_int_equal(log_end_offset(c->l), 2 + records + 5);
+        copy_destroy(c);
+    }
+    copy_destroy(other);
+}
+
+/* Wherever the file ends within the batch, it is torn, and its values are no batches of the log. */
+static void a_torn_batch_of_several_records_is_cut(void **state) {
+    struct copy *other = filled();
+    size_t size;
+    const uint8_t *batches = sim_disk_bytes(other->disk, copy_path(0, ".log"), &size);
+
+    for (int64_t end = 2 * BATCH_BYTES + 1, whole = INT64_MAX; end < whole; end++) {
+        struct copy *c = copy_create(SEGMENT);
+        copy_append(c, 3, 2);
+        append_values(c, 3, batches + 5 * BATCH_BYTES, 2 * BATCH_BYTES, 3, COMPRESSION_NONE);
+        whole = log_size(c->l);
+        copy_stop(c, STOP_POWER_CUT);
+        copy_overwrite(c, 0, NULL, 0, end);
+
+        copy_start(c);
+        assert_string_equal(copy_read(c), "0-1");
+        assert_false(log_needs_repair(c->l));
+        copy_destroy(c);
+    }
+    copy_destroy(other);
+}
+
+static void raised_epochs_do_not_make_an_overlong_batch_look_torn(void **state) {
+    struct copy *c = filled();
+    copy_stop(c, STOP_POWER_CUT);
+    flip(c, 43, 13, 2);
+    flip(c, 44, 13, 2);
+    flip(c, 44, 9, 2);
+    flip(c, 44, 100, 0);
+    lose_epochs(c);
+
+    copy_start(c);
+    assert_int_equal(log_end_offset(c->l), BATCHES);
+    copy_destroy(c);
 }
 
 /* Its length reaches beyond the file's end, its epoch is above its successor's, and its CRC fails. */
@@ -1110,7 +1227,8 @@ int main(void) {
         cmocka_unit_test(zeros_and_missing_bytes_are_damage),
         cmocka_unit_test(a_removed_segment_is_fetched_again),
         cmocka_unit_test(a_removed_first_segment_does_not_pass_for_retention),
-        cmocka_unit_test(a_removed_first_segment_is_missed_by_older_checksums),
+        cmocka_unit_test(a_removed_first_segment_is_missed_after_a_log_has_started_over),
+        cmocka_unit_test(a_removed_first_segment_is_missed_after_retention),
         cmocka_unit_test(a_torn_tail_is_cut_and_put_aside),
         cmocka_unit_test(a_damaged_neighbour_does_not_vouch_for_an_offset),
         cmocka_unit_test(a_kill_does_not_cost_the_batch_after_an_unknown_gap),
@@ -1118,6 +1236,11 @@ int main(void) {
         cmocka_unit_test(damage_hides_no_epoch_that_stands_out),
         cmocka_unit_test(a_value_in_a_torn_batch_contradicts_no_epoch),
         cmocka_unit_test(a_value_in_a_segments_first_batch_is_no_successor),
+        cmocka_unit_test(a_value_with_the_next_offset_and_epoch_is_no_successor),
+        cmocka_unit_test(a_second_fault_does_not_make_an_overlong_batch_look_torn),
+        cmocka_unit_test(the_batches_after_an_overlong_one_are_found),
+        cmocka_unit_test(a_torn_batch_of_several_records_is_cut),
+        cmocka_unit_test(raised_epochs_do_not_make_an_overlong_batch_look_torn),
         cmocka_unit_test(three_faults_in_a_batch_do_not_make_it_look_torn),
         cmocka_unit_test(an_epoch_that_the_next_segment_contradicts_is_not_believed),
         cmocka_unit_test(a_damaged_epoch_does_not_make_a_record_of_zeros_look_torn),
