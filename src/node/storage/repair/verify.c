@@ -409,7 +409,7 @@ static int is_intact(struct verifier *v, const struct candidate *c, uint32_t *re
     return whole > 0 ? has_credible_epoch(v, c) : whole;
 }
 
-/* ---- a batch that claims to reach beyond the file's end ---- */
+/* ---- a batch that claims to reach beyond the written bytes ---- */
 
 /* Reads the lengths of records, and nothing at or after `limit`. */
 struct record_walk {
@@ -433,7 +433,7 @@ static int64_t walk_varint(struct record_walk *w) {
 
 static bool walk_has_ended(const struct record_walk *w) { return w->at > w->limit; }
 
-/* Passes a key, a value or a part of a header. False: it does not fit into its record, which ends at `end`. */
+/* Passes a key, a value or a part of a header. False: it reaches beyond `end`, its record's end. */
 static bool walk_field(struct record_walk *w, int64_t end) {
     int64_t length = walk_varint(w);
     if (walk_has_ended(w) || length == -1) return true;
@@ -650,10 +650,10 @@ static int find_continuation_after_rot(struct verifier *v, const struct candidat
     int64_t unwritten = find_unwritten(v, bad);
     if (unwritten < 0) return (int)unwritten;
 
-    /* If the file seems to end within the batch, its length may be damaged. But what looks like the next
-     * batch may also be the value of one of its records, so the search begins after those. */
+    /* If the written bytes seem to end within the batch, its length may be damaged. But what looks like the
+     * next batch may also be the value of one of its records, so the search begins after those. */
     bool is_overlong =
-        batch_base_offset(head) == v->next && batch_peek(head, BATCH_HEADER) > v->limits.size - v->position;
+        batch_base_offset(head) == v->next && v->position + batch_peek(head, BATCH_HEADER) > unwritten;
     int64_t own_end = is_overlong ? find_own_end(v, head, (uint32_t)unwritten) : 0;
     if (own_end < 0) return (int)own_end;
     if (own_end > resume) resume = (uint32_t)own_end;

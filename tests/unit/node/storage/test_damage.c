@@ -607,6 +607,26 @@ static void a_torn_batch_of_several_records_is_cut(void **state) {
     copy_destroy(other);
 }
 
+/* The file has its full size, but the batch's last sector was not written. */
+static void a_value_before_an_unwritten_sector_is_no_successor(void **state) {
+    static const uint8_t zeros[512];
+    struct copy *other = filled(), *c = copy_create(SEGMENT);
+    size_t size;
+    const uint8_t *batches = sim_disk_bytes(other->disk, copy_path(20, ".log"), &size);
+    copy_append(c, 3, 2);
+    append_value(c, 3, batches, 10 * BATCH_BYTES);
+    size_t rest = (size_t)log_size(c->l) % sizeof zeros;
+    int64_t last_sector = log_size(c->l) - (int64_t)rest;
+    copy_stop(c, STOP_POWER_CUT);
+    copy_overwrite(c, 0, zeros, rest, last_sector);
+
+    copy_start(c);
+    assert_int_equal(log_end_offset(c->l), 2);
+    assert_false(log_needs_repair(c->l));
+    copy_destroy(c);
+    copy_destroy(other);
+}
+
 static void raised_epochs_do_not_make_an_overlong_batch_look_torn(void **state) {
     struct copy *c = filled();
     copy_stop(c, STOP_POWER_CUT);
@@ -1240,6 +1260,7 @@ int main(void) {
         cmocka_unit_test(a_second_fault_does_not_make_an_overlong_batch_look_torn),
         cmocka_unit_test(the_batches_after_an_overlong_one_are_found),
         cmocka_unit_test(a_torn_batch_of_several_records_is_cut),
+        cmocka_unit_test(a_value_before_an_unwritten_sector_is_no_successor),
         cmocka_unit_test(raised_epochs_do_not_make_an_overlong_batch_look_torn),
         cmocka_unit_test(three_faults_in_a_batch_do_not_make_it_look_torn),
         cmocka_unit_test(an_epoch_that_the_next_segment_contradicts_is_not_believed),
