@@ -176,8 +176,7 @@ static int count_expendable(struct retention *r) {
 /* The segment s is about to be the first. If the checksums on the disk did not know it, its loss would look
  * like retention (checksums.h). Mostly a flush has told them, and nobody waits here. */
 static int announce_first_segment(struct log *l, const struct segment *s) {
-    int err = l->replicated && s->base >= l->recovery_point ? checksums_save_durably(l) : 0;
-    return err == OE_NOSPC ? 0 : err; /* retention is what makes room */
+    return l->replicated && s->base >= l->recovery_point ? checksums_save_durably(l) : 0;
 }
 
 static int retain(struct log *l, enum reason reason, int64_t now_ms) {
