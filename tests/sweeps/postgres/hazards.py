@@ -54,7 +54,10 @@ def second_connector(world):
     world.migrate("create schema other; create table other.first (id int primary key)")
     own = {"topic.prefix": "first", "slot.name": "first", "publication.autocreate.mode": "filtered", "schema.include.list": "other"}
     world.start("first", world.source_config | own)
-    wait_for(lambda: world.source.rows("select from pg_publication"), "the first connector's publication", TIMEOUT)
+
+    # PostgreSQL may be unable to decode a table that is created while the slot is: "could not map filenode".
+    slot = "select from pg_replication_slots where slot_name = 'first' and confirmed_flush_lsn is not null"
+    wait_for(lambda: world.source.rows(slot) and world.source.rows("select from pg_publication"), "the first connector's slot", TIMEOUT)
 
     if world.dice.chance("include-list", 5):
         world.source_config["table.include.list"] = r"public\..*"
