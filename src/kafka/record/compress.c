@@ -367,3 +367,83 @@ int decompress_all(struct codec *c, enum compression how, const void *bytes, siz
     }
     return err;
 }
+
+/* ---- a stream that may be cut short ---- */
+
+/* A literal, or a copy of earlier output. */
+struct snappy_element {
+    uint64_t size, output, distance; /* bytes: its own; that it stands for; back to what it copies */
+    bool is_copy;
+};
+
+/* Bytes from `end` on count as zeros. */
+static uint64_t get_little_endian(const uint8_t *p, const uint8_t *end, int bytes) {
+    uint64_t value = 0;
+    for (int i = 0; i < bytes && i < end - p; i++) value |= (uint64_t)p[i] << 8 * i;
+    return value;
+}
+
+static struct snappy_element read_snappy_element(const uint8_t *p, const uint8_t *end) {
+    enum { LITERAL, NEAR_COPY, COPY, FAR_COPY, LONG_LITERAL = 60 };
+    uint64_t upper = *p >> 2;
+    switch (*p & 3) {
+    case NEAR_COPY:
+        return (struct snappy_element){2, 4 + upper % 8, upper / 8 << 8 | get_little_endian(p + 1, end, 1),
+                                       true};
+    case COPY: return (struct snappy_element){3, upper + 1, get_little_endian(p + 1, end, 2), true};
+    case FAR_COPY: return (struct snappy_element){5, upper + 1, get_little_endian(p + 1, end, 4), true};
+    default: break;
+    }
+
+    int length_bytes = upper < LONG_LITERAL ? 0 : (int)upper - LONG_LITERAL + 1;
+    uint64_t length = 1 + (length_bytes ? get_little_endian(p + 1, end, length_bytes) : upper);
+    return (struct snappy_element){.size = 1 + (uint64_t)length_bytes + length, .output = length};
+}
+
+/* The library reads only whole blocks. */
+static bool is_prefix_of_snappy_block(const uint8_t *bytes, size_t n) {
+    uint32_t size;
+    size_t at = (size_t)get_uvarint(bytes, bytes + n, &size);
+    if (!at) return n < VARINT_MAX;
+
+    for (uint64_t done = 0; at < n;) {
+        struct snappy_element e = read_snappy_element(bytes + at, bytes + n);
+        if (e.output > size - done || e.distance > done) return false;
+        if (e.size > n - at) return true;
+        if (e.is_copy && !e.distance) return false;
+
+        at += e.size;
+        done += e.output;
+    }
+    return true;
+}
+
+static bool begins_like_xerial(const uint8_t *bytes, size_t n) {
+    return !memcmp(bytes, xerial, n < 8 ? n : 8);
+}
+
+static bool is_prefix_of_snappy(const uint8_t *bytes, size_t n) {
+    if (!begins_like_xerial(bytes, n)) return is_prefix_of_snappy_block(bytes, n);
+
+    for (size_t at = 0, size; at + 4 <= n; at += size) {
+        size = XERIAL_HEADER;
+        if (begins_like_xerial(bytes + at, n - at)) continue;
+
+        size = 4 + (size_t)get_u32(bytes + at);
+        size_t present = (size < n - at ? size : n - at) - 4;
+        if (size == 4 || !is_prefix_of_snappy_block(bytes + at + 4, present)) return false;
+    }
+    return true;
+}
+
+int decompress_is_prefix(struct codec *c, enum compression how, const void *bytes, size_t n) {
+    ASSERT(how != COMPRESSION_NONE);
+    if (how == COMPRESSION_SNAPPY) return is_prefix_of_snappy(bytes, n);
+
+    /* A stream that is cut short fails only when it has used all bytes. */
+    uint8_t output[4096];
+    int64_t got = decompress_start(c, how, bytes, n, false);
+    if (!got)
+        while ((got = decompress_read(c, output, sizeof output)) > 0) continue;
+    return got == OE_NOMEM ? OE_NOMEM : c->at == c->end;
+}

@@ -45,5 +45,8 @@ int64_t decompress_read(struct codec *c, void *to, size_t cap);
 /* Decompresses everything and appends it to `out`; OE_LIMIT if that would exceed out's limit. */
 int decompress_all(struct codec *c, enum compression how, const void *bytes, size_t n, bool legacy_lz4,
                    struct strbuf *out);
+/* Do all n bytes belong to a stream that begins with them, and may continue? 1; 0: it is damaged, or ends
+ * earlier; OE_NOMEM. */
+int decompress_is_prefix(struct codec *c, enum compression how, const void *bytes, size_t n);
 
 #endif

@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "kafka/record/batch.h"
+#include "kafka/record/compress.h"
 
 enum {
     WINDOW = 128 << 10,    /* small enough to stay in the processor's cache between the read and the CRC */
@@ -487,11 +488,37 @@ static int64_t find_end_by_crc(struct verifier *v, const uint8_t *head, uint32_t
     return 0;
 }
 
+/* The limit, if the compressed stream reaches it. Otherwise the batch is damaged, which may have misled the
+ * codec about its end, so only its header counts. */
+static int64_t find_end_by_stream(struct verifier *v, const uint8_t *head, uint32_t limit) {
+    uint32_t from = v->position + BATCH_HEADER;
+    if (limit <= from) return from;
+
+    uint8_t *stream = xmalloc(limit - from);
+    int64_t got = 0;
+    for (uint32_t at = from; at < limit; at += (uint32_t)got) {
+        const uint8_t *bytes;
+        if ((got = view(v, at, 1, &bytes)) < 0) break;
+        memcpy(stream + (at - from), bytes, (size_t)least(got, limit - at));
+    }
+
+    struct codec *codec = codec_create();
+    int64_t is_torn =
+        got < 0 ? got : decompress_is_prefix(codec, batch_compression(head), stream, limit - from);
+    codec_destroy(codec);
+    free(stream);
+    if (is_torn < 0) return is_torn;
+    return is_torn ? limit : from;
+}
+
 /* A position before which all bytes belong to the batch at the verifier's position; 0: none is known; or an
  * error. `head` is its header. The bytes from `limit` on may never have been written. */
 static int64_t find_own_end(struct verifier *v, const uint8_t *head, uint32_t limit) {
-    bool shows_records = batch_magic(head) == 2 && batch_compression(head) == COMPRESSION_NONE;
-    return shows_records ? find_end_by_records(v, head, limit) : find_end_by_crc(v, head, limit);
+    bool is_current = batch_magic(head) == 2;
+    if (is_current && batch_compression(head) == COMPRESSION_NONE) return find_end_by_records(v, head, limit);
+
+    int64_t end = find_end_by_crc(v, head, limit);
+    return end || !is_current ? end : find_end_by_stream(v, head, limit);
 }
 
 /* ---- after bad bytes ---- */
@@ -663,7 +690,7 @@ static int find_continuation_after_rot(struct verifier *v, const struct candidat
     if (!found) return unwritten == v->limits.size ? is_last_batch(v, head, c) : 0;
     if (!is_overlong || own_end) return 1;
 
-    /* Only the offset is left as a sign. The header has it twice. */
+    /* The magic is old or damaged, so only the offset is left as a sign. The header has it twice. */
     return c->first == batch_last_offset(head) + 1 || c->first == v->next + batch_count(head);
 }
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <cmocka.h>
+#include <snappy-c.h>
 
 #include "base/err.h"
 #include "base/random.h"
@@ -114,13 +115,49 @@ static void a_bomb_needs_little_memory(void **state) {
     codec_destroy(c);
 }
 
+static void assert_only_prefixes_pass(struct codec *c, enum compression how, struct strbuf *packed) {
+    static const uint8_t next_batch[100] = {[7] = 9, [11] = 88, [16] = 2};
+    size_t size = packed->len;
+    for (size_t n = 0; n <= size; n += n < 300 || size - n < 300 ? 1 : 251)
+        assert_int_equal(decompress_is_prefix(c, how, packed->s, n), 1);
+
+    strbuf_add(packed, next_batch, sizeof next_batch);
+    assert_int_equal(decompress_is_prefix(c, how, packed->s, packed->len), 0);
+    packed->s[size + 3] = 1; /* an offset above 2^32 looks like the size of a block */
+    assert_int_equal(decompress_is_prefix(c, how, packed->s, packed->len), 0);
+    strbuf_free(packed);
+}
+
+static void a_prefix_differs_from_a_stream_that_has_ended(void **state) {
+    struct codec *c = codec_create();
+    static uint8_t in[70000];
+    for (uint64_t seed = 0; seed < 2; seed++) {
+        struct strbuf packed;
+        fill(in, sizeof in, seed);
+        for (enum compression how = COMPRESSION_GZIP; how < COMPRESSION_COUNT; how++) {
+            strbuf_init(&packed, 1 << 20);
+            assert_int_equal(compress(c, how, COMPRESS_LEVEL_DEFAULT, in, sizeof in, &packed), 0);
+            assert_only_prefixes_pass(c, how, &packed);
+        }
+
+        /* librdkafka writes snappy without a framing. */
+        size_t size = snappy_max_compressed_length(sizeof in);
+        strbuf_init(&packed, 1 << 20);
+        char *to = (char *)strbuf_reserve(&packed, size);
+        assert_int_equal(snappy_compress((const char *)in, sizeof in, to, &size), SNAPPY_OK);
+        packed.len = size;
+        assert_only_prefixes_pass(c, COMPRESSION_SNAPPY, &packed);
+    }
+    codec_destroy(c);
+}
+
 static void names(void **state) { assert_string_equal(compression_name(COMPRESSION_LZ4), "lz4"); }
 
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(round_trips), cmocka_unit_test(cut_short),
         cmocka_unit_test(damaged),     cmocka_unit_test(a_bomb_needs_little_memory),
-        cmocka_unit_test(names),
+        cmocka_unit_test(names),       cmocka_unit_test(a_prefix_differs_from_a_stream_that_has_ended),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
