@@ -717,11 +717,12 @@ static void note_foreign_cleaning(const struct repair *r) {
 
 /* The sums are the only evidence of a wrong offset within a gap, so they must outlive a crash before its
  * correction is on the disk. They describe the corrected bytes, and can stay. */
+static bool keeps_sums(const struct repair *r) { return r->restores_offset && fits_in_place(r); }
+
 static int prepare_checksums(struct repair *r, struct segment *s) {
     struct log *l = r->log;
-    bool keeps_sums = r->restores_offset && fits_in_place(r);
-    r->is_in_repair = s->in_repair || !keeps_sums;
-    if (!keeps_sums) return segment_begin_repair(l, s, &r->range);
+    r->is_in_repair = s->in_repair || !keeps_sums(r);
+    if (!keeps_sums(r)) return segment_begin_repair(l, s, &r->range);
 
     int err = log_flush_index(l, s);
     return err ? err : checksums_save_durably(l);
@@ -766,12 +767,15 @@ static int write_piece(struct repair *r, int64_t now_ms) {
     return r->range.position + r->range.size == s->size ? replace_tail(r, index, s) : rewrite(r, s);
 }
 
-/* Without the lock. Readers have the piece already; a crash before this only brings the damage back. */
+/* ---- applying a piece; without the lock ---- */
+
+/* Readers have the piece already; a crash before this only brings the damage back. */
 static int sync_piece(const struct repair *r) {
     struct logdir *d = r->log->dir;
     return logdir_sync(d, logdir_next_sync(d));
 }
 
+/* With the lock. */
 static int put_lost_aside(const struct repair *r, int64_t now_ms) {
     struct aside_bytes bytes = {r->view.file, r->range.position, r->range.size};
     int err = r->range.from == r->range.to ? aside_keep_stray(r->log, &bytes, r->range.from, now_ms) : 0;
@@ -785,11 +789,8 @@ static int put_lost_aside(const struct repair *r, int64_t now_ms) {
     return err;
 }
 
-int repair_apply(struct repair *r, int64_t now_ms, const char *source) {
+static int apply_piece(struct repair *r, int64_t now_ms, const char *source) {
     struct log *l = r->log;
-    if ((!r->batches.len && !is_last_piece(r)) || !strbuf_ok(&r->batches)) return OE_AGAIN;
-    if (r->lacks_markers) return OE_AGAIN;
-
     log_lock(l);
     log_exclude_readers(l);
     int err = find_range(r) < 0 || put_lost_aside(r, now_ms) ? OE_AGAIN : write_piece(r, now_ms);
@@ -806,6 +807,74 @@ int repair_apply(struct repair *r, int64_t now_ms, const char *source) {
         LOG_WARN("storage", "%s: offsets %lld to %lld are repaired from %s", l->name, (long long)r->first,
                  (long long)r->next - 1, source);
     return err;
+}
+
+struct stretches {
+    VEC_OF(struct stretch);
+};
+
+/* Reads the whole segment, and adds the batches whose offsets its sums refute to the log's damage. Other
+ * damage can still be found later. */
+static int find_wrong_offsets(const struct repair *r, struct stretches *wrong) {
+    const struct segment_view *view = &r->view;
+    struct verifier v;
+    struct stretch found;
+    int step;
+    verifier_start(&v, view->file, &view->limits, 0, view->limits.base);
+    v.tolerant = true; /* the range may be a bad sector */
+    while ((step = verifier_next(&v, &found)) > VERIFY_END)
+        if (step == VERIFY_DAMAGE && verify_true_offset(view->file, &view->limits, found.position) >= 0)
+            vec_push(wrong, found);
+    bool is_contradicted = v.contradicted;
+    verifier_end(&v);
+
+    struct log *l = r->log;
+    log_lock(l);
+    int err = find_range(r) < 0 ? OE_AGAIN : step < 0 ? log_failed(l, step, "repairing") : 0;
+    for (int i = 0; !err && i < wrong->n; i++) damage_add(l, log_floor(l, r->range.segment), &wrong->at[i]);
+    if (!err && is_contradicted) segment_note_contradiction(l, log_floor(l, r->range.segment));
+    log_unlock(l);
+    return err;
+}
+
+/* The repair of the range that begins at this position of r's segment; NULL: there is none. */
+static struct repair *begin_other_repair(const struct repair *r, uint32_t position) {
+    struct log *l = r->log;
+    log_lock(l);
+    const struct damaged_range *range =
+        find_range(r) < 0 ? NULL : damage_from(l, log_floor(l, r->range.segment), position);
+    int n = range && range->position == position ? (int)(range - l->damage->ranges) : -1;
+    log_unlock(l);
+    return n < 0 ? NULL : repair_begin(l, n);
+}
+
+/* The piece is about to cost the segment its sums from there on (segment_begin_repair), and an offset that
+ * has rotted unnoticed would then pass for a gap. So those that they prove are corrected now. */
+static int correct_other_offsets(struct repair *r, int64_t now_ms) {
+    const struct offset_sums *sums = &r->view.sums;
+    if (keeps_sums(r) || !sums->ranges || r->range.position >= sums->size) return 0;
+
+    struct stretches wrong = {0};
+    int err = find_wrong_offsets(r, &wrong);
+    for (int i = 0; !err && i < wrong.n; i++) {
+        struct repair *other = begin_other_repair(r, wrong.at[i].position);
+        if (!other) continue;
+
+        bool is_correctable = keeps_sums(other);
+        if (is_correctable) err = apply_piece(other, now_ms, "its own bytes, which were read again");
+        if (is_correctable && !err) r->view.edits++; /* no batch has moved, so the view still holds */
+        repair_end(other);
+    }
+    vec_free(&wrong);
+    return err;
+}
+
+int repair_apply(struct repair *r, int64_t now_ms, const char *source) {
+    if ((!r->batches.len && !is_last_piece(r)) || !strbuf_ok(&r->batches)) return OE_AGAIN;
+    if (r->lacks_markers) return OE_AGAIN;
+
+    int err = correct_other_offsets(r, now_ms);
+    return err ? err : apply_piece(r, now_ms, source);
 }
 
 int log_complete(struct log *l, int64_t now_ms) {

@@ -487,6 +487,50 @@ static void a_crash_in_the_correction_of_a_base_offset_forgets_nothing(void **st
     }
 }
 
+/* The segment at 0 has a record at every tenth offset, up to 70. */
+static struct copy *sparse_copy(void) {
+    static const char value[VALUE_BYTES];
+    struct copy *c = copy_create(SEGMENT);
+    c->config.cleanup_compact = true;
+    for (int i = 0; i <= SEGMENT; i++) {
+        struct batch_options options = BATCH_OPTIONS_NONE;
+        struct batch_builder builder;
+        uint8_t *bytes;
+        size_t len;
+        options.base_offset = 10 * i;
+        options.leader_epoch = 1;
+        batch_builder_init(&builder, &options, 1 << 20);
+        assert_int_equal(batch_builder_add(&builder, COPY_NOW + 10 * i, "k", 1, value, sizeof value), 0);
+        assert_int_equal(batch_builder_finish(&builder, c->codec, &bytes, &len), 0);
+        assert_int_equal(len, BATCH_BYTES);
+        append_bytes(c, bytes, len);
+        batch_builder_free(&builder);
+    }
+    return c;
+}
+
+/* Nobody has read the batch whose offset is wrong, and only the sums show that it is. */
+static void a_repair_does_not_make_a_wrong_offset_pass_for_a_gap(void **state) {
+    struct copy *whole = sparse_copy();
+    for (int has_copy = 0; has_copy <= 1; has_copy++) {
+        struct copy *c = sparse_copy();
+        copy_stop(c, STOP_CLEAN);
+        sim_disk_flip(c->disk, copy_path(0, ".log"), 2 * BATCH_BYTES + 100, 0);
+        sim_disk_flip(c->disk, copy_path(0, ".log"), 6 * BATCH_BYTES + 7, 0);
+
+        copy_start(c);
+        log_lock(c->l);
+        assert_int_equal(segment_verify_up_to(c->l, log_floor(c->l, 0), 20), 0);
+        log_unlock(c->l);
+        assert_true(log_needs_repair(c->l));
+        copy_repair(c, has_copy ? whole : NULL);
+        assert_string_equal(copy_read(c), has_copy ? "0-0 10-10 20-20 30-30 40-40 50-50 60-60 70-70 80-80"
+                                                   : "0-0 10-10 30-30 40-40 50-50 60-60 70-70 80-80");
+        copy_destroy(c);
+    }
+    copy_destroy(whole);
+}
+
 /* ---- a missing segment ---- */
 
 /* The segment's indexes are gone too. Rebuilding them saves the checksums, with the size of the stand-in. */
@@ -827,6 +871,7 @@ int main(void) {
         cmocka_unit_test(no_index_changes_the_answers_when_the_checksums_are_lost),
         cmocka_unit_test(a_single_copy_corrects_a_base_offset_in_a_gap),
         cmocka_unit_test(a_crash_in_the_correction_of_a_base_offset_forgets_nothing),
+        cmocka_unit_test(a_repair_does_not_make_a_wrong_offset_pass_for_a_gap),
         cmocka_unit_test(a_restart_forgets_no_missing_segment),
         cmocka_unit_test(a_cleaning_does_not_delete_what_retention_leaves),
         cmocka_unit_test(a_segment_is_missed_right_after_its_cleaning),
