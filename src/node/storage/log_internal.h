@@ -212,6 +212,7 @@ struct log {
     bool metadata;             /* partition.metadata is known to be there */
     bool future;               /* log_is_future */
     bool start_inside;         /* only the checkpoint knows the start: log_note_start */
+    bool has_listed_start;     /* the manifest that this run has read was written when its start was known */
     bool cleaning;             /* its segments stay until that is over, unless the log is cut or deleted */
     _Atomic bool uncleanable;  /* a cleaning failed, and would again; metrics read it without the lock */
     bool cut_known;            /* a recovery point since the cut is being written */

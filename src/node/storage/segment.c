@@ -158,12 +158,23 @@ static int create_file(struct log *l, struct segment *s) {
     return err;
 }
 
+/* A truncation may have left it. After a power cut, it would excuse the absence of the new segment with that
+ * base (checksums.h). This needs no lock either. */
+static int delete_former_file(struct log *l, int64_t base) {
+    char path[LOG_PATH];
+    log_file_path(l, base, ".log.deleted", path);
+    int err = fs_unlink(log_fs(l), path);
+    return err == OE_NOTFOUND ? 0 : err;
+}
+
 int segment_create(struct log *l, int64_t base) {
     ASSERT(base >= l->end); /* a file of that name has no records of the log */
     struct segment created = {.base = base};
+    bool was_cut = l->cuts > 0;
 
     bool released = log_release_state(l);
-    int err = create_file(l, &created);
+    int err = was_cut ? delete_former_file(l, base) : 0;
+    if (!err) err = create_file(l, &created);
     log_retake_state(l, released);
     if (err) {
         segment_close(&created);

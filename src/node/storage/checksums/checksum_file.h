@@ -78,6 +78,7 @@ struct checksum_file {
     uint32_t sequence;
     size_t size;                         /* bytes, up to the last COMMIT */
     bool damaged;                        /* it has a bad entry that no torn write explains */
+    bool is_given_up;                    /* a full disk has cost it; set by checksums_read */
     VEC(struct segment_record) segments; /* ascending */
     struct successor_record successor;
     struct epochs epochs;

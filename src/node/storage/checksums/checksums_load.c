@@ -62,7 +62,7 @@ int checksums_read(struct log *l, struct checksum_file *file) {
         /* The log is going to change without it, so no later recovery may believe its first entries. */
         bool is_ours = file->lineage == l->dir->lineage;
         checksum_file_free(file);
-        *file = (struct checksum_file){.lineage = 0};
+        *file = (struct checksum_file){.is_given_up = n == GIVEN_UP_BYTES};
         return is_ours ? cut_file(l, path, 0) : 0;
     }
 

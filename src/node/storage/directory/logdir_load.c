@@ -186,6 +186,7 @@ static void take_entry(struct log *l, const struct manifest_entry *entry) {
     set_recovery_point(l, entry->recovery_point);
     l->listed_id = entry->topic_id;
     l->start = entry->start;
+    l->has_listed_start = entry->checksums_written > 0; /* an adopted log's is 0 until it is opened */
     l->start_inside = entry->start_inside;
     l->high_watermark = entry->high_watermark;
     l->clean_point = entry->clean_point;

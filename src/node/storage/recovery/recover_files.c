@@ -340,19 +340,37 @@ static int read_checksums(struct log *l, struct checksum_file *checksums) {
     return 0;
 }
 
+/* A power cut may leave the checksums without any segment. Is the manifest's start then still the log's,
+ * apart from retention? A log that has started over has made them durable. */
+static bool has_kept_listed_start(const struct log *l, const struct checksum_file *checksums) {
+    bool is_lost = l->open->checksums_loss != CHECKSUMS_NOT_LOST || checksums->is_given_up;
+    if (!l->has_listed_start || checksums->segments.n || is_lost) return false;
+    return l->replicated && l->cut_offset < 0 && !l->config->remote_storage;
+}
+
+/* The base of a segment that the log has had before `first`, and that retention has not deleted; -1: none.
+ * Retention would have left its .log.deleted (checksums.h). */
+static int64_t find_lost_segment(const struct log *l, int64_t first, const struct checksum_file *checksums,
+                                 const struct segment_bases *deleted) {
+    if (has_kept_listed_start(l, checksums)) return deleted->n && deleted->at[0] < first ? -1 : l->start;
+
+    int earlier = lower_bound(i, checksums->segments.n, checksums->segments.at[i].base < first);
+    if (!earlier) return -1;
+
+    int64_t base = checksums->segments.at[earlier - 1].base;
+    for (int i = 0; i < deleted->n; i++)
+        if (deleted->at[i] == base) return -1;
+    return base;
+}
+
 /* After a power cut, the checksums do not miss a segment that was not flushed. But if it was the first, the
- * log would seem to start later. Retention would have left its .log.deleted (checksums.h). */
+ * log would seem to start later. */
 static void check_first_segment(struct log *l, const struct checksum_file *checksums,
                                 const struct segment_bases *deleted) {
     if (!l->open->count || l->open->segments[0].base <= l->start) return;
 
-    int64_t first = l->open->segments[0].base;
-    int earlier = lower_bound(i, checksums->segments.n, checksums->segments.at[i].base < first);
-    if (!earlier) return;
-
-    int64_t base = checksums->segments.at[earlier - 1].base;
-    for (int i = 0; i < deleted->n; i++)
-        if (base <= deleted->at[i] && deleted->at[i] < first) return;
+    int64_t first = l->open->segments[0].base, base = find_lost_segment(l, first, checksums, deleted);
+    if (base < 0) return;
 
     /* The power cut itself may have taken it, and a log without other replicas has nobody to wait for. */
     if (l->replicated)

@@ -12,6 +12,7 @@
 #include "appending.h"
 #include "base/arena.h"
 #include "base/err.h"
+#include "base/random.h"
 #include "copies.h"
 #include "base/io/sim/sim_disk.h"
 #include "kafka/record/batch.h"
@@ -290,6 +291,29 @@ static void a_removed_first_segment_is_missed_after_a_log_has_started_over(void 
         assert_int_equal(log_truncate_fully(c->l, 100, COPY_NOW), 0);
         copy_append(c, 5, BATCHES);
         assert_first_segment_is_missed(c, 100, is_removed);
+    }
+}
+
+/* Only the manifest knows the log. It was written before the second segment began. */
+static void a_removed_first_segment_is_missed_before_the_first_flush(void **state) {
+    for (int is_removed = 0; is_removed <= 1; is_removed++) {
+        struct copy *c = copy_create(SEGMENT);
+        copy_append(c, 3, 5);
+        assert_int_equal(logdir_checkpoint(c->d), 0);
+        copy_append(c, 3, BATCHES - 5);
+        assert_first_segment_is_missed(c, 0, is_removed);
+    }
+}
+
+/* The truncation leaves a .log.deleted of the first segment's name, or of one among its offsets. */
+static void a_truncation_does_not_excuse_a_removed_first_segment(void **state) {
+    for (int variant = 0; variant < 4; variant++) {
+        int64_t start = variant & 2 ? SEGMENT : SEGMENT - 5;
+        struct copy *c = filled();
+        assert_int_equal(logdir_checkpoint(c->d), 0);
+        assert_int_equal(log_truncate_fully(c->l, start, COPY_NOW), 0);
+        copy_append(c, 5, BATCHES);
+        assert_first_segment_is_missed(c, start, variant & 1);
     }
 }
 
@@ -605,6 +629,54 @@ static void a_torn_batch_of_several_records_is_cut(void **state) {
         copy_destroy(c);
     }
     copy_destroy(other);
+}
+
+/* No codec can shorten the noise around the log's next batch, so the value is stored as it is. */
+static void a_value_in_a_torn_compressed_batch_is_no_successor(void **state) {
+    struct copy *other = filled();
+    struct random random;
+    uint8_t value[40000];
+    size_t size;
+    random_seed(&random, 1);
+    for (size_t i = 0; i < sizeof value; i++) value[i] = (uint8_t)random_u64(&random);
+    memcpy(value + 20000, sim_disk_bytes(other->disk, copy_path(0, ".log"), &size) + 3 * BATCH_BYTES,
+           BATCH_BYTES);
+
+    for (enum compression how = COMPRESSION_GZIP; how < COMPRESSION_COUNT; how++) {
+        struct copy *c = copy_create(1000);
+        copy_append(c, 3, 2);
+        append_values(c, 3, value, sizeof value, 1, how);
+        copy_stop(c, STOP_POWER_CUT);
+        const uint8_t *bytes = sim_disk_bytes(c->disk, copy_path(0, ".log"), &size);
+        assert_non_null(memmem(bytes, size, value + 20000, BATCH_BYTES));
+        copy_overwrite(c, 0, NULL, 0, 25000);
+
+        copy_start(c);
+        assert_string_equal(copy_read(c), "0-1");
+        assert_false(log_needs_repair(c->l));
+        copy_destroy(c);
+    }
+    copy_destroy(other);
+}
+
+/* Its CRC fits nowhere, and no batch with the next offset follows. */
+static void the_batches_after_a_damaged_compressed_one_are_found(void **state) {
+    static const uint8_t zeros[1000];
+    for (enum compression how = COMPRESSION_GZIP; how < COMPRESSION_COUNT; how++) {
+        struct copy *c = copy_create(2 * SEGMENT);
+        copy_append(c, 3, 2);
+        append_values(c, 3, zeros, sizeof zeros, 3, how);
+        size_t successor = (size_t)log_size(c->l);
+        copy_append(c, 3, 5);
+        copy_stop(c, STOP_POWER_CUT);
+        flip(c, 2, 9, 2);
+        flip(c, 2, BATCH_AT_CRC, 0);
+        sim_disk_flip(c->disk, copy_path(0, ".log"), successor + 100, 0);
+
+        copy_start(c);
+        assert_int_equal(log_end_offset(c->l), 10);
+        copy_destroy(c);
+    }
 }
 
 /* The file has its full size, but the batch's last sector was not written. */
@@ -1248,6 +1320,8 @@ int main(void) {
         cmocka_unit_test(a_removed_segment_is_fetched_again),
         cmocka_unit_test(a_removed_first_segment_does_not_pass_for_retention),
         cmocka_unit_test(a_removed_first_segment_is_missed_after_a_log_has_started_over),
+        cmocka_unit_test(a_removed_first_segment_is_missed_before_the_first_flush),
+        cmocka_unit_test(a_truncation_does_not_excuse_a_removed_first_segment),
         cmocka_unit_test(a_removed_first_segment_is_missed_after_retention),
         cmocka_unit_test(a_torn_tail_is_cut_and_put_aside),
         cmocka_unit_test(a_damaged_neighbour_does_not_vouch_for_an_offset),
@@ -1260,6 +1334,8 @@ int main(void) {
         cmocka_unit_test(a_second_fault_does_not_make_an_overlong_batch_look_torn),
         cmocka_unit_test(the_batches_after_an_overlong_one_are_found),
         cmocka_unit_test(a_torn_batch_of_several_records_is_cut),
+        cmocka_unit_test(a_value_in_a_torn_compressed_batch_is_no_successor),
+        cmocka_unit_test(the_batches_after_a_damaged_compressed_one_are_found),
         cmocka_unit_test(a_value_before_an_unwritten_sector_is_no_successor),
         cmocka_unit_test(raised_epochs_do_not_make_an_overlong_batch_look_torn),
         cmocka_unit_test(three_faults_in_a_batch_do_not_make_it_look_torn),
