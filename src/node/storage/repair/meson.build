@@ -1,3 +1,4 @@
 sources += files(
-  'aside.c', 'damage.c', 'loss.c', 'lost_markers.c', 'repair.c', 'scrub.c', 'scrub_indexes.c', 'verified.c', 'verify.c',
+  'aside.c', 'damage.c', 'loss.c', 'lost_markers.c', 'repair.c', 'repair_write.c', 'scrub.c', 'scrub_indexes.c',
+  'verified.c', 'verify.c',
 )

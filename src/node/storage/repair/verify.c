@@ -219,6 +219,7 @@ int64_t verify_true_offset(struct file *file, const struct verify_limits *limits
     struct verifier v;
     struct candidate c;
     verifier_start(&v, file, limits, 0, limits->base);
+    v.tolerant = true; /* a bad sector among the records does not spoil the sums */
     bool known = !judge_range(&v, position) && v.range.error && v.range.misplaced == position &&
                  read_header(&v, position, &c) > 0;
     verifier_end(&v);

@@ -263,11 +263,16 @@ static enum txn_report ask_coordinator(void *copy, int64_t producer_id, int16_t 
 void copy_repair(struct copy *c, struct copy *from) {
     const struct txn_inquiry coordinator = {ask_coordinator, c};
     assert_int_equal(log_verify_suspect(c->l), 0);
-    for (struct repair *r; (r = repair_begin(c->l, 0)); repair_end(r)) {
+
+    /* As on a node, a range may wait for a later one. */
+    int n = 0;
+    for (struct repair *r; (r = repair_begin(c->l, n)); repair_end(r)) {
         while (!repair_is_full(r))
             if (!take_from(r, from))
                 repair_give_up(r, from ? repair_next(r) + 1 : repair_to(r), false, &coordinator);
-        assert_int_equal(repair_apply(r, COPY_NOW, "a test"), 0);
+        int err = repair_apply(r, COPY_NOW, "a test");
+        if (err) assert_int_equal(err, OE_AGAIN);
+        n = err ? n + 1 : 0;
     }
     assert_int_equal(log_complete(c->l, COPY_NOW), 0);
     assert_false(log_needs_repair(c->l));

@@ -509,26 +509,37 @@ static struct copy *sparse_copy(void) {
     return c;
 }
 
-/* Nobody has read the batch whose offset is wrong, and only the sums show that it is. */
+/* The log knows of damage at offset 20. Nobody has read the batch at 60, and only the sums show that its
+ * offset is wrong. */
+static struct copy *sparse_copy_with_rot(bool damages_neighbour) {
+    struct copy *c = sparse_copy();
+    copy_stop(c, STOP_CLEAN);
+    sim_disk_flip(c->disk, copy_path(0, ".log"), 2 * BATCH_BYTES + 100, 0);
+    sim_disk_flip(c->disk, copy_path(0, ".log"), 6 * BATCH_BYTES + 7, 0);
+    if (damages_neighbour) sim_disk_flip(c->disk, copy_path(0, ".log"), 5 * BATCH_BYTES + 100, 0);
+
+    copy_start(c);
+    log_lock(c->l);
+    assert_int_equal(segment_verify_up_to(c->l, log_floor(c->l, 0), 20), 0);
+    log_unlock(c->l);
+    assert_true(log_needs_repair(c->l));
+    return c;
+}
+
 static void a_repair_does_not_make_a_wrong_offset_pass_for_a_gap(void **state) {
     struct copy *whole = sparse_copy();
-    for (int has_copy = 0; has_copy <= 1; has_copy++) {
-        struct copy *c = sparse_copy();
-        copy_stop(c, STOP_CLEAN);
-        sim_disk_flip(c->disk, copy_path(0, ".log"), 2 * BATCH_BYTES + 100, 0);
-        sim_disk_flip(c->disk, copy_path(0, ".log"), 6 * BATCH_BYTES + 7, 0);
-
-        copy_start(c);
-        log_lock(c->l);
-        assert_int_equal(segment_verify_up_to(c->l, log_floor(c->l, 0), 20), 0);
-        log_unlock(c->l);
-        assert_true(log_needs_repair(c->l));
-        copy_repair(c, has_copy ? whole : NULL);
-        assert_string_equal(copy_read(c), has_copy ? "0-0 10-10 20-20 30-30 40-40 50-50 60-60 70-70 80-80"
-                                                   : "0-0 10-10 30-30 40-40 50-50 60-60 70-70 80-80");
+    for (int variant = 0; variant < 2; variant++) {
+        struct copy *c = sparse_copy_with_rot(variant);
+        copy_repair(c, whole);
+        assert_string_equal(copy_read(c), "0-0 10-10 20-20 30-30 40-40 50-50 60-60 70-70 80-80");
         copy_destroy(c);
     }
     copy_destroy(whole);
+
+    struct copy *alone = sparse_copy_with_rot(false);
+    copy_repair(alone, NULL);
+    assert_string_equal(copy_read(alone), "0-0 10-10 30-30 40-40 50-50 60-60 70-70 80-80");
+    copy_destroy(alone);
 }
 
 /* ---- a missing segment ---- */
