@@ -207,6 +207,8 @@ SCRIPTED = {
         "src/node/server/partitions/dead_letters.c", "d->steps_back++ == TIME_STEPS_BACK", "d->steps_back++ == 0", "does not come to its end"),
     "the judge gives a long backlog no more time": (
         "src/sim/run.c", "if (progress_of(c) > progress) {", "if (progress < 0) {", "does not come to its end"),
+    "a driver believes a former coordinator": (
+        "src/node/server/links/groups.c", "r->is_outdated = r->groups->is_outdated;", "r->is_outdated = false;", "H10"),
     "a promotion keeps the leaders that it found at first": (
         "src/node/server/links/ending.c", "    ASSERT(v->is_draining);\n    return verb_reach_source(v);", "    return v;", "L2",
         "src/node/server/links/ending.c", "v->is_draining = true;", ""),

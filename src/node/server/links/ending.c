@@ -14,6 +14,7 @@
 #include "client/admin/groups/coordinators.h"
 #include "kafka/link/verbs.h"
 #include "node/server/links/carrier.h"
+#include "node/server/links/groups.h"
 #include "node/server/links/missing.h"
 #include "node/server/links/visibility.h"
 #include "node/server/network/security/access.h"
@@ -438,14 +439,6 @@ static bool coordinators_are_ready(struct work *w) {
            work_fail(w, KERR_COORDINATOR_NOT_AVAILABLE, "Some groups of the source have no coordinator.");
 }
 
-/* It rises whenever groups of the source change their coordinator. 0: the link cannot see that. */
-static int64_t sum_coordinator_epochs(const struct work *w) {
-    const source_topic *offsets = work_source_topic(w, KSTR(SOURCE_OFFSETS_TOPIC));
-    int64_t sum = 0;
-    for (int32_t i = 0; offsets && i < offsets->partitions_n; i++) sum += offsets->partitions[i].leader_epoch;
-    return sum;
-}
-
 /* Markers may have been written, and commits made, under leaders that are newer than the metadata. */
 static bool find_current_leaders(struct verb *v) {
     ASSERT(v->is_draining);
@@ -467,14 +460,14 @@ static bool read_commits(struct verb *v) {
          * answered in an earlier round counts. Where such changes are hidden, any error may be one. */
         bool is_ready = coordinators_are_ready(w);
         bool may_have_moved =
-            sees_markers ? sum_coordinator_epochs(w) != epochs : groups_have_failed(w->groups);
+            sees_markers ? groups_sum_coordinator_epochs(w) != epochs : groups_have_failed(w->groups);
         if (is_ready && (began == INT64_MAX || may_have_moved)) began = clock_mono_ms();
-        epochs = sum_coordinator_epochs(w);
+        epochs = groups_sum_coordinator_epochs(w);
 
         bool is_read = is_ready && groups_read(w, work_timeout(w, GROUPS_MS), stable) >= began;
         if (is_read) work_clear(w); /* a pass may have failed after an earlier one had read everything */
         if (is_read && !find_current_leaders(v)) return false;
-        if (is_read && sum_coordinator_epochs(w) == epochs && coordinators_are_ready(w)) break;
+        if (is_read && groups_sum_coordinator_epochs(w) == epochs && coordinators_are_ready(w)) break;
         if (is_read || !is_ready) began = INT64_MAX;
 
         work_fail(w, KERR_REQUEST_TIMED_OUT,

@@ -51,6 +51,7 @@ struct group_reader {
     int64_t began_ms;  /* 0: there is none */
     struct uuid fence; /* the link's commit_fence at that time */
     bool stable;
+    bool is_outdated; /* it began under outdated metadata */
     struct arena arena;
     struct list_groups_request list_request;
     struct broker_call list;
@@ -137,6 +138,7 @@ static void begin_pass(struct group_reader *r, bool stable) {
     r->began_ms = clock_mono_ms();
     r->fence = r->groups->work->link.commit_fence;
     r->stable = stable;
+    r->is_outdated = r->groups->is_outdated;
     r->fetches_n = r->sent = r->answered = 0;
     r->list = (struct broker_call){
         .key = API_LIST_GROUPS, .request = &r->list_request, .arena = &r->arena, .done = on_listed};
@@ -269,6 +271,9 @@ static int16_t take_group(struct group_reader *r, const fetched_group *fetched, 
     struct source_group *old = hashmap_get(by_id, id.s, (size_t)id.len);
     if (old && old->seen_ms > r->began_ms) return KERR_NONE;
 
+    /* A coordinator that has not heard of its successor would set the group back. */
+    if (old && old->broker != r->broker && r->is_outdated) return KERR_FENCED_LEADER_EPOCH;
+
     if (old && old->hold == HOLD_WAITING) {
         old->seen_ms = r->began_ms;
         old->broker = r->broker;
@@ -391,6 +396,28 @@ static struct group_reader *reader_of_broker(struct source_groups *groups, int32
     return r;
 }
 
+int64_t groups_sum_coordinator_epochs(const struct work *w) {
+    const source_topic *offsets = work_source_topic(w, KSTR(SOURCE_OFFSETS_TOPIC));
+    int64_t sum = 0;
+    for (int32_t i = 0; offsets && i < offsets->partitions_n; i++) sum += offsets->partitions[i].leader_epoch;
+    return sum;
+}
+
+/* A broker that is cut off from its cluster reports the coordinators that it knew last. */
+static void judge_metadata(struct source_groups *groups) {
+    const source_topic *offsets = work_source_topic(groups->work, KSTR(SOURCE_OFFSETS_TOPIC));
+    int64_t epochs = groups_sum_coordinator_epochs(groups->work);
+    bool is_known = offsets && !offsets->error_code;
+
+    groups->is_outdated =
+        is_known && uuid_equal(&offsets->topic_id, &groups->offsets_id) && epochs < groups->newest_epochs;
+    if (groups->is_outdated) link_brokers_move_on(groups->work->source);
+    if (groups->is_outdated || !is_known) return;
+
+    groups->offsets_id = offsets->topic_id;
+    groups->newest_epochs = epochs;
+}
+
 static void begin_passes(struct source_groups *groups, bool stable) {
     const struct metadata_response *metadata = groups->work->metadata;
     vec_each (r, &groups->readers) (*r)->listed = false;
@@ -447,6 +474,7 @@ int64_t groups_read(struct work *w, int wait_ms, bool stable) {
     struct source_groups *groups = w->groups;
     int64_t began = clock_mono_ms(), until = began + wait_ms, complete_ms = began;
     groups->has_skipped = false;
+    judge_metadata(groups);
     begin_passes(groups, stable);
     while (is_reading_since(groups, began) && clock_mono_ms() < until && !task_is_stopping(w->task))
         task_wait(w->task, until);

@@ -42,6 +42,14 @@ struct source_groups {
     VEC(struct group_reader *) readers;
     int64_t complete_ms; /* as groups_read returns it */
     bool has_skipped;    /* the last groups_read has left waiting groups as they were */
+
+    /* The highest groups_sum_coordinator_epochs so far, and the id of the topic that had it. */
+    int64_t newest_epochs;
+    struct uuid offsets_id;
+    bool is_outdated; /* the present metadata has a lower one */
 };
+
+/* It rises whenever groups of the source change their coordinator. 0: the link cannot see that. */
+int64_t groups_sum_coordinator_epochs(const struct work *w);
 
 #endif
